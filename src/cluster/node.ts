@@ -25,7 +25,11 @@ import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager, type GuestManager } from '#src/cluster/guests/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { createQuorumController, type QuorumController } from '#src/cluster/quorum/controller.ts';
+import {
+  createQuorumController,
+  type QuorumController,
+  quorumDelegate,
+} from '#src/cluster/quorum/controller.ts';
 import { createReportDesk, type ReportDesk } from '#src/cluster/report/desk.ts';
 import { createOrderExecutor, type OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import {
@@ -135,9 +139,7 @@ export class Node implements ClusterControl {
       ...{ ports, log },
       delegate: {
         report: () => this.#fences.afterAgents(() => this.#orderExecutor.report()),
-        proposing: (epoch, members) => this.#quorum.proposing(epoch, members),
-        votePromised: () => this.#quorum.votePromised(),
-        quorate: () => this.#quorum.now().quorate,
+        ...quorumDelegate(() => this.#quorum),
         resumes: () => this.#watches.lifeSign.since() !== undefined,
         merge: (input) => this.#merge(input),
         viewActive: (view) => this.#viewActive(view),

@@ -30,7 +30,7 @@ import type { Merged } from './merge-reports.ts';
 import type { Watches } from './monitors.ts';
 
 export interface CoordinatingParts {
-  readonly node: Pick<NodeDeps, 'ports' | 'log' | 'events' | 'catalog' | 'agents'>;
+  readonly node: Pick<NodeDeps, 'ports' | 'log' | 'events' | 'catalog' | 'agents' | 'readBmcTimer'>;
   readonly self: NodeId;
   readonly config: () => ClusterConfig;
   readonly configManager: ConfigManager;
@@ -90,6 +90,7 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
     powerOn: (request, method) =>
       // A node that is recorded as fenced gets its power back, whatever becomes of the view.
       powerOnOnce(request, method, { ...ports, commands, log, catalog }, new AbortController().signal),
+    readBmcTimer: parts.node.readBmcTimer,
     agentsGone: parts.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,

@@ -35,6 +35,9 @@ export function equip({ request, attempt, catalog, track }: Equipment): Machine 
       look: fromPromise(({ input, signal }) =>
         track(lookWhileWaiting(input, attempt, () => Promise.all(input.methods.map(plan)), signal)),
       ),
+      shortcut: fromPromise(({ input, signal }) =>
+        track(input.shortcut?.(signal) ?? Promise.resolve(undefined)),
+      ),
       permit: fromPromise(({ input, signal }) => track(input.permit?.(signal) ?? Promise.resolve(undefined))),
       announce: fromPromise(({ input }) => input.announce?.() ?? Promise.resolve(true)),
       help: fromPromise(({ input, signal }) => watching.noteShots(askForHelp(input, signal))),
@@ -55,6 +58,7 @@ export function equip({ request, attempt, catalog, track }: Equipment): Machine 
         if (delay <= 0) return;
         attempt.report({ type: 'waiting', until: attempt.clock.wall() + delay, why: delayWhy });
       },
+      reportSkipped: (_, why) => attempt.report({ type: 'delay-skipped', why }),
       reportHeldBack: (_, why) => attempt.report({ type: 'held-back', why }),
       reportFailure: (_, { context, wait }) =>
         attempt.report(attemptFailed(context, wait === null ? null : attempt.clock.wall() + wait)),

@@ -35,7 +35,7 @@ export interface FenceContext {
 }
 
 /** Any answer of the machine's actors. */
-export type Answer = Look | MethodPlan | UnusableMethod | Shots | Proof | AttemptFailure | HelpAnswer;
+type Answer = Look | MethodPlan | UnusableMethod | Shots | Proof | AttemptFailure | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;
@@ -66,6 +66,15 @@ export function backOff(fruitless: number): Millis {
 
 export function currentMethod(context: FenceContext): FenceMethod {
   return context.methods[context.index] ?? { name: '', devices: [] };
+}
+
+/** xstate's done and error events are not among the machine's own. */
+export function outputOf(event: unknown): Answer | undefined {
+  return (event as { readonly output?: Answer }).output;
+}
+
+export function errorOf(event: unknown): unknown {
+  return (event as { readonly error?: unknown }).error;
 }
 
 /** Whether an answer is a success, which leads to the next step; undefined (an actor that broke) is none. */

@@ -4,7 +4,8 @@
  *
  * | state             | does                                  | leaves to                                               |
  * | ----------------- | ------------------------------------- | ------------------------------------------------------- |
- * | trying.waiting    | the delay, and beside it the precheck | confirmed (off twice); asking or ready (both over)      |
+ * | trying.waiting    | delay; beside it precheck, shortcut   | confirmed (off twice); waited (both over, or shortcut)  |
+ * | trying.waited     | (passes through)                      | asking; ready                                           |
  * | trying.asking     | asks whether this node may shoot      | ready; heldBack                                         |
  * | trying.heldBack   | 3 s                                   | asking                                                  |
  * | trying.ready      | (passes through)                      | lettingIn, settling (it is heard again); announcing     |
@@ -30,15 +31,16 @@ import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Look, Proof, Shots } from '#src/fencing/attempt.ts';
 import {
-  type Answer,
   backOff,
   confirmation,
   currentMethod,
+  errorOf,
   type FenceContext,
   failureOf,
   initialContext,
   kept,
   leadsOn,
+  outputOf,
   planned,
   restores,
 } from '#src/fencing/fence-context.ts';
@@ -64,15 +66,6 @@ function notProvided(): Promise<never> {
   return Promise.reject(new Error('this actor has to be provided'));
 }
 
-/** xstate's done and error events are not among the machine's own. */
-function outputOf(event: unknown): Answer | undefined {
-  return (event as { readonly output?: Answer }).output;
-}
-
-function errorOf(event: unknown): unknown {
-  return (event as { readonly error?: unknown }).error;
-}
-
 export const fenceMachine = setup({
   types: {
     context: {} as FenceContext,
@@ -82,6 +75,7 @@ export const fenceMachine = setup({
   },
   actors: {
     look: fromPromise<Look, FenceRequest>(notProvided),
+    shortcut: fromPromise<string | undefined, FenceRequest>(notProvided),
     permit: fromPromise<string | undefined, FenceRequest>(notProvided),
     announce: fromPromise<boolean, FenceRequest>(notProvided),
     watch: fromPromise<void, FenceRequest>(notProvided),
@@ -96,6 +90,7 @@ export const fenceMachine = setup({
   actions: {
     report: (_, _progress: FenceProgress): void => {},
     reportWait: (_, _request: FenceRequest): void => {},
+    reportSkipped: (_, _why: string): void => {},
     reportHeldBack: (_, _why: string): void => {},
     /** `wait` ms before the next try; null when the next method follows at once. */
     reportFailure: (
@@ -164,7 +159,21 @@ export const fenceMachine = setup({
           states: {
             delay: {
               initial: 'running',
-              states: { running: { after: { delay: 'over' } }, over: { type: 'final' } },
+              states: {
+                running: {
+                  after: { delay: 'over' },
+                  invoke: {
+                    src: 'shortcut',
+                    input: ({ context }) => context.request,
+                    onDone: {
+                      guard: ({ event }) => event.output !== undefined,
+                      target: '#fence.trying.waited',
+                      actions: { type: 'reportSkipped', params: ({ event }) => event.output ?? '' },
+                    },
+                  },
+                },
+                over: { type: 'final' },
+              },
             },
             precheck: {
               initial: 'deciding',
@@ -186,7 +195,10 @@ export const fenceMachine = setup({
               },
             },
           },
-          onDone: [
+          onDone: 'waited',
+        },
+        waited: {
+          always: [
             { guard: 'permissionNeeded', target: 'asking' },
             { target: 'ready', actions: 'applyReplacement' },
           ],

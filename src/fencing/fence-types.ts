@@ -17,6 +17,8 @@ export interface FenceRequest {
   readonly delay: Millis;
   /** Reason of the delay, in words. */
   readonly delayWhy: string;
+  /** Runs during the delay, and may end it: resolves with why the rest is needless, or undefined. Must not reject. */
+  readonly shortcut?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
    * Whether to read the power before the first shot: a target that reads off twice, a second apart, needs none.
    * `meanwhile`: as long as the delay lasts, without making the shot late, as the other side of a race counts on that;
@@ -76,6 +78,8 @@ export type HelpAnswer =
 /** `until` and `retryAt` are wall-clock ms, for showing. No field ever holds a secret. */
 export type FenceProgress =
   | { readonly type: 'waiting'; readonly until: Millis; readonly why: string }
+  /** `shortcut` has ended the delay. */
+  | { readonly type: 'delay-skipped'; readonly why: string }
   /** `permit` gave a reason: no shot for now. */
   | { readonly type: 'held-back'; readonly why: string }
   /** The target is heard again, and not shot before `until`. `reading`: what its devices say of its power, in words. */

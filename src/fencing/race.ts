@@ -11,6 +11,9 @@
  * | unsure     | a shot's time later          | one that can't know which of the two it is                     |
  * | last       | a shot's time later          | the same, with the higher node id: both may not know           |
  * | next cycle | a shot's time and a deadtime | the same again; the first turn of a node that seems to be cut off |
+ *
+ * With short keepalives and quick devices the first turn is shorter. The second one then begins sooner and lasts longer, so
+ * that all later turns are those of versions without a short first turn.
  */
 import { isolationMs } from '#src/fencing/isolation.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -40,12 +43,16 @@ export interface Pace {
   readonly offMs: Millis;
   /** Whether ping targets are asked before a shot. */
   readonly asksPings: boolean;
+  /** Whether the other node is known to keep a short first turn. The only value that the two sides need not share. */
+  readonly peerIsQuick?: boolean;
 }
 
 /** Time to be off that is assumed before a fence has shown it: a BMC may hold the button for 4 s after it says ok. */
 export const UNSEEN_OFF_MS: Millis = 5_000;
 /** How late a node may come to its turn: clocks, schedulers and BMCs are not exact. */
-const MARGIN: Millis = 1_000;
+export const MARGIN: Millis = 1_000;
+/** The same for the shortest first turn: the view that declares the loss has to be stored within it. */
+const LEAST_MARGIN: Millis = 500;
 
 /** Decides which node goes first: the one that carries more; with equal weights, the one with the lower node id. */
 export function turnOf(self: Contender, peer: Contender): Turn {
@@ -69,9 +76,12 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
   const begins = { first: 0, second, unsure: second + longer, last: second + 2 * longer }[place];
   // The sides may count from heartbeats up to a deadtime apart, where only one direction is cut.
   const cycle = second + 3 * longer + pace.deadtime;
+  const margin = place === 'first' ? MARGIN - savedMs(pace) : MARGIN;
   // Before the first turn of all, the ping targets have been asked already.
-  if (place === 'first' && !cutOff && elapsed >= 0 && elapsed <= MARGIN + lookMs(pace)) return 0;
-  const missed = Math.max(0, Math.ceil((elapsed - begins - MARGIN) / cycle));
+  if (place === 'first' && !cutOff && elapsed >= 0 && elapsed <= margin + lookMs(pace)) return 0;
+  if (place === 'second' && !cutOff && pace.peerIsQuick === true && elapsed < second)
+    return Math.max(0, second - savedMs(pace) - elapsed);
+  const missed = Math.max(0, Math.ceil((elapsed - begins - margin) / cycle));
   return Math.max(0, begins + Math.max(missed, cutOff ? 1 : 0) * cycle - elapsed);
 }
 
@@ -82,11 +92,17 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
 export function untilOthersTurnIsOver(pace: Pace, elapsed: Millis): Millis {
   const { second, longer } = turnsOf(pace);
   // Without a delay the other one shoots when it likes.
-  const isBefore = second === 0 || elapsed + landsWithin(pace) <= second;
+  const isBefore = second === 0 || elapsed + landsWithin(pace) <= second - savedMs(pace);
   return isBefore ? 0 : Math.max(0, second + longer - elapsed);
 }
 
-/** When the second turn begins, and how long it and each later one is. */
+/** By how much the first turn is shorter: where everything else takes little time, so does coming to it. */
+function savedMs(pace: Pace): Millis {
+  if (pace.configured !== 'auto') return 0;
+  return Math.max(0, MARGIN - Math.max(LEAST_MARGIN, pace.skew + landsWithin(pace)));
+}
+
+/** When the second turn begins at the latest, and how long it and each later one is. */
 function turnsOf(pace: Pace): { readonly second: Millis; readonly longer: Millis } {
   const step = stepOf(pace);
   const second = pace.configured === 'auto' ? step : pace.configured;
@@ -115,6 +131,7 @@ function lookMs({ offMs, asksPings }: Pick<Pace, 'offMs' | 'asksPings'>): Millis
 /** Calls to a device in one `off`: a status, the order and a status again, as fence_ipmilan does. */
 export const CALLS_PER_SHOT = 3;
 
-function stepOf(pace: Pick<Pace, 'skew' | 'offMs' | 'asksPings'>): Millis {
+/** Time within which a shot has landed that the other node may just have decided on. */
+export function stepOf(pace: Pick<Pace, 'skew' | 'offMs' | 'asksPings'>): Millis {
   return Math.ceil(pace.skew + landsWithin(pace) + MARGIN);
 }

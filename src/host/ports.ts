@@ -260,6 +260,8 @@ export interface Watchdog {
   readonly timeout: Millis;
   /** The watchdog is a plain file outside /dev, which resets nothing by itself. */
   readonly isFile: boolean;
+  /** The timer is that of the host's BMC, where other nodes can read it. A plain file may stand for one. */
+  readonly isBmc: boolean;
   /** The watchdog can't be stopped: a host that closes it is reset. */
   readonly nowayout: boolean;
   /** Feeds the watchdog before this returns. Throws HostError. */

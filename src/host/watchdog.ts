@@ -6,33 +6,43 @@
  * The timeout is set by wdctl of util-linux before the device is opened, as node has no ioctl; sysfs has the actual
  * value.
  */
-import { closeSync, constants, openSync, readFileSync, realpathSync, statSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  existsSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
 import { basename } from 'node:path';
 import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const SYSFS = '/sys/class/watchdog';
 const WDCTL_TIMEOUT: Millis = 5_000;
 const FEED = Buffer.from('\0');
 const STOP = Buffer.from('V');
+
+type Facts = Omit<Watchdog, 'feed' | 'close'>;
+
+/** What sysfs tells of a driver; a kernel without sysfs for watchdogs tells no timeout. */
+type DriverFacts = Omit<Facts, 'timeout' | 'isFile'> & { readonly timeout: Millis | undefined };
+
+const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayout: false };
 
 /** `instead`: the device to open, whichever is asked for. */
 export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: string): Watchdogs {
   return {
     async open(wanted, timeout, running) {
       const device = instead ?? wanted;
-      const folder = lookAt(device) === 'file' ? undefined : `${SYSFS}/${driverOf(device)}`;
-      if (folder !== undefined && !running && timeoutIn(folder) !== timeout)
-        await setTimeoutOf(commands, device, timeout);
+      if (lookAt(device) === 'file') return hold(openDevice(device), device, { ...PLAIN_FILE, timeout });
+      const name = basename(realpathSync(device));
+      if (!running && driverFacts(name).timeout !== timeout) await setTimeoutOf(commands, device, timeout);
       const fd = openDevice(device);
-      const actual = folder === undefined ? timeout : (timeoutIn(folder) ?? timeout);
-      return hold(fd, device, {
-        identity: folder === undefined ? 'a plain file' : (attribute(folder, 'identity') ?? 'unknown'),
-        timeout: actual,
-        isFile: folder === undefined,
-        nowayout: folder !== undefined && attribute(folder, 'nowayout') === '1',
-      });
+      const facts = driverFacts(name);
+      return hold(fd, device, { ...facts, timeout: facts.timeout ?? timeout, isFile: false });
     },
   };
 }
@@ -50,10 +60,21 @@ function lookAt(device: string): 'device' | 'file' {
   throw new HostError('ENOTTY', `${device} is no watchdog device`);
 }
 
-/** Name of the device in sysfs. /dev/watchdog is the old name of the first one. */
-function driverOf(device: string): string {
-  const name = basename(realpathSync(device));
-  return name === 'watchdog' ? 'watchdog0' : name;
+/**
+ * Facts of the driver behind a device of that name. /dev/watchdog is the old name of watchdog0. The driver of BMCs,
+ * ipmi_watchdog, has only the old name and no folder among the others; where it holds that name, there is no watchdog0.
+ */
+export function driverFacts(name: string, sys = '/sys'): DriverFacts {
+  const own = `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
+  const ipmi = `${sys}/module/ipmi_watchdog/parameters`;
+  const isBmc = name === 'watchdog' && !existsSync(own) && existsSync(ipmi);
+  const folder = isBmc ? ipmi : own;
+  return {
+    identity: isBmc ? 'IPMI' : (attribute(folder, 'identity') ?? 'unknown'),
+    timeout: timeoutIn(folder),
+    isBmc,
+    nowayout: attribute(folder, 'nowayout') === (isBmc ? 'Y' : '1'),
+  };
 }
 
 function attribute(folder: string, name: string): string | undefined {
@@ -97,11 +118,7 @@ function openDevice(device: string): number {
   }
 }
 
-function hold(
-  fd: number,
-  device: string,
-  facts: Pick<Watchdog, 'identity' | 'timeout' | 'isFile' | 'nowayout'>,
-): Watchdog {
+function hold(fd: number, device: string, facts: Facts): Watchdog {
   let isOpen = true;
   return {
     ...facts,

@@ -42,6 +42,8 @@ export interface MembershipDelegate
   peerSaysAgain(peer: NodeId): void;
   /** This node is to leave, and can't yet. */
   toLeave?(): boolean;
+  /** Whether this node feeds the watchdog of its BMC. */
+  feedsBmc?(): boolean;
   /** This node doubts itself, see StallCheck: nothing that is queued may be begun. */
   doubting?(): void;
   /** Whether a peer must not learn that it is heard. */

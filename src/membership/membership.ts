@@ -82,6 +82,7 @@ export class Membership {
         now: () => ({
           ...{ state: this.#state, ready: this.#ready },
           toLeave: delegate.toLeave?.() === true,
+          feedsBmc: delegate.feedsBmc?.() === true,
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,

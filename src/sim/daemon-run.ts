@@ -21,6 +21,7 @@ import { createFiles } from './files.ts';
 import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
 import { type Network, PORT } from './network.ts';
+import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import type { Dice } from './random.ts';
 import type { SharedSealers } from './sealers.ts';
@@ -46,6 +47,7 @@ export interface DaemonParts {
   readonly log: Log;
   readonly witness: SimWitness;
   readonly watchdogs: Watchdogs;
+  readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
   /** Restarts the daemon as systemd does. */
   readonly restart: () => void;
@@ -92,6 +94,12 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     initial: state,
     agents: parts.agents ?? simulatedAgents(),
     catalog: createAgentCatalog({ commands, clock, log }),
+    readBmcTimer: ({ id }, cancel) =>
+      new Promise((resolve) => {
+        cancel.addEventListener('abort', () => resolve(undefined), { once: true });
+        // By the daemon's clock, which stands still and ends with it.
+        parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer)));
+      }),
     events,
     runFolder: '/run/picket',
     inSyncPath: `${STATE}/drbd.json`,

@@ -17,7 +17,7 @@ import type { KeyFile } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
 import type { WorldLog } from './log.ts';
-import type { Powered } from './power.ts';
+import type { Powered, ReadTimer } from './power.ts';
 import { createProcesses, type Follow, type Program } from './processes.ts';
 import type { Dice } from './random.ts';
 import type { SharedSealers } from './sealers.ts';
@@ -86,6 +86,7 @@ export interface HostDeps {
   readonly witness: SimWitness;
   readonly programs: ReadonlyMap<string, Program>;
   readonly follow: Follow;
+  readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
   readonly log: WorldLog;
   readonly agents?: AgentRegistry | undefined;
@@ -225,6 +226,7 @@ export function createHost(deps: HostDeps): SimHost {
     name: self.name,
     disk,
     keyFile: 'shared',
+    bmcTimer: watchdog.timer,
     get powered() {
       return powered;
     },

@@ -3,6 +3,7 @@
  * what it was told even when the agent that told it is gone. It can be slow, fail, hang, want another password, say that
  * it has done what it has not, lie, and go down with its host.
  */
+import type { BmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { DeviceMode } from './action.ts';
 import type { Timeline } from './clock.ts';
@@ -16,10 +17,15 @@ export interface Powered {
   readonly powered: boolean;
   /** The host's socket has power, whether or not the host is switched on. */
   readonly mains: boolean;
+  /** The watchdog timer of the host's BMC; undefined while none runs. */
+  bmcTimer(): BmcTimer | undefined;
   /** `shot`: the fence device switched the host off; otherwise the mains are gone. */
   powerOff(how?: 'mains' | 'shot'): void;
   powerOn(): void;
 }
+
+/** Asks the BMC of a node for its watchdog timer; `answer` is called once, later. */
+export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => void) => void;
 
 export interface PowerWorld {
   /** Sets how the device of that node behaves from now on; `late`: delay of a late one. True if the mode changed. */
@@ -35,6 +41,7 @@ export interface PowerWorld {
   readonly shots: readonly string[];
   /** The fence agent as that host runs it. */
   program(by: number): Program;
+  timerReader(by: number): ReadTimer;
 }
 
 /** Told what fence devices do, for the invariants. */
@@ -62,6 +69,9 @@ const LONGEST_SWITCH_MS = 300;
 const LATE_MS = 9_000;
 /** Time until an agent gives up a device that says nothing. */
 const SILENCE_MS = 3_000;
+
+/** Devices that tell nothing. */
+const MUTE: readonly DeviceMode[] = ['hangs', 'fails', 'wrong-password'];
 
 const METADATA = `<resource-agent name="fence_sim"><parameters><parameter name="nodename"/></parameters><actions>
 <action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
@@ -116,12 +126,19 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     if (took <= LONGEST_SWITCH_MS) run.after(dice.chance(0.5) ? took + 1 : 0, () => run.exit(0));
   }
 
+  function isSilent(by: number, target: Powered): boolean {
+    return blocked.has(`${by}>${target.id}`) || (mode(target.id) === 'shares-power' && !target.mains);
+  }
+
+  /** Time that a device takes beyond the usual. */
+  function slowness(node: number): Millis {
+    return mode(node) === 'slow' ? dice.between(SLOW_MS, VERY_SLOW_MS) : 0;
+  }
+
   function act(run: Run, target: Powered, action: string, by: number): void {
     const looks = action === 'status' || action === 'monitor';
-    const now = mode(target.id);
-    const silent = blocked.has(`${by}>${target.id}`) || (now === 'shares-power' && !target.mains);
-    if (silent) run.after(SILENCE_MS, () => run.exit(1, '', 'Connection timed out\n'));
-    else ANSWERS[now]({ run, target, by, action, looks });
+    if (isSilent(by, target)) run.after(SILENCE_MS, () => run.exit(1, '', 'Connection timed out\n'));
+    else ANSWERS[mode(target.id)]({ run, target, by, action, looks });
   }
 
   const honest = (asked: Asked): void => {
@@ -173,6 +190,18 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     },
     told: (node) => switching.has(node),
     shots,
+    timerReader: (by) => (node, answer) => {
+      const target = hosts().find(({ id }) => id === node);
+      if (target === undefined || isSilent(by, target) || MUTE.includes(mode(node))) {
+        timeline.after(SILENCE_MS, () => answer(undefined));
+        return;
+      }
+      timeline.after(dice.between(1, SLOWEST_MS), () => {
+        // The answer is as old as its way back is long.
+        const timer = target.bmcTimer();
+        timeline.after(dice.between(1, FASTEST_MS) + slowness(node), () => answer(timer));
+      });
+    },
     program: (by) => (run) => {
       const given = new Map(
         (run.command.input ?? '').split('\n').map((line) => {
@@ -186,7 +215,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       if (target === undefined) return run.exit(1, '', 'no such plug\n');
       if (action !== 'status' && action !== 'monitor') shots.push(`${action} ${target.name}`);
       if (action === 'off' || action === 'reboot') witness.fired(by, target.id);
-      const more = mode(target.id) === 'slow' ? dice.between(SLOW_MS, VERY_SLOW_MS) : 0;
+      const more = slowness(target.id);
       run.after(dice.between(FASTEST_MS, SLOWEST_MS) + more, () => act(run, target, action, by));
     },
   };

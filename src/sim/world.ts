@@ -221,6 +221,7 @@ export function createWorldFrom(
       sessions,
       witness,
       locks,
+      readTimer: power.timerReader(self.id),
       programs: new Map([
         [FENCE_PROGRAM, power.program(self.id)],
         [SERVICE_PROGRAM, services.program(self.id)],

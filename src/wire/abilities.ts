@@ -2,9 +2,9 @@
 import type { Ability } from './types.ts';
 
 /** Abilities by their numbers in the protocol; 0 means nothing. */
-const ABILITIES: readonly (Ability | undefined)[] = [undefined, 'refuses-unknown'];
+const ABILITIES: readonly (Ability | undefined)[] = [undefined, 'refuses-unknown', 'short-first-turn'];
 
-export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown'];
+export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown', 'short-first-turn'];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {
   return abilities.map((ability) => ABILITIES.indexOf(ability));

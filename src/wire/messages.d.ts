@@ -300,6 +300,9 @@ export namespace picket {
         /** Heartbeat wallMs. */
         wallMs: number;
 
+        /** Heartbeat feedsBmc. */
+        feedsBmc: boolean;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -386,6 +389,9 @@ export namespace picket {
 
             /** Heartbeat wallMs */
             wallMs?: (number|null);
+
+            /** Heartbeat feedsBmc */
+            feedsBmc?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -827,7 +833,10 @@ export namespace picket {
         NONE = 0,
 
         /** REFUSES_UNKNOWN value */
-        REFUSES_UNKNOWN = 1
+        REFUSES_UNKNOWN = 1,
+
+        /** SHORT_FIRST_TURN value */
+        SHORT_FIRST_TURN = 2
     }
 
     /**

@@ -545,6 +545,7 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [version] Heartbeat version
          * @property {Array.<picket.Ability>|null} [abilities] Heartbeat abilities
          * @property {number|null} [wallMs] Heartbeat wallMs
+         * @property {boolean|null} [feedsBmc] Heartbeat feedsBmc
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -750,6 +751,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.wallMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         /**
+         * Heartbeat feedsBmc.
+         * @member {boolean} feedsBmc
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.feedsBmc = false;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -808,6 +817,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 20, wireType 2 =*/162).int32s(message.abilities);
             if (message.wallMs != null && $Object.hasOwnProperty.call(message, "wallMs") && (typeof message.wallMs === "object" ? message.wallMs.low || message.wallMs.high : message.wallMs !== 0))
                 writer.uint32(/* id 21, wireType 0 =*/168).uint64(message.wallMs);
+            if (message.feedsBmc != null && $Object.hasOwnProperty.call(message, "feedsBmc") && message.feedsBmc !== false)
+                writer.uint32(/* id 22, wireType 0 =*/176).bool(message.feedsBmc);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1052,6 +1063,15 @@ export const picket = $root.picket = (() => {
                             message.wallMs = value;
                         else
                             delete message.wallMs;
+                        continue;
+                    }
+                case 22: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.feedsBmc = value;
+                        else
+                            delete message.feedsBmc;
                         continue;
                     }
                 }
@@ -2190,11 +2210,13 @@ export const picket = $root.picket = (() => {
      * @enum {number}
      * @property {number} NONE=0 NONE value
      * @property {number} REFUSES_UNKNOWN=1 REFUSES_UNKNOWN value
+     * @property {number} SHORT_FIRST_TURN=2 SHORT_FIRST_TURN value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
         values[valuesById[0] = "NONE"] = 0;
         values[valuesById[1] = "REFUSES_UNKNOWN"] = 1;
+        values[valuesById[2] = "SHORT_FIRST_TURN"] = 2;
         return values;
     })();
 

@@ -71,8 +71,11 @@ export interface NodeRecord {
 /** State that a node announces. */
 export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restarting';
 
-/** Ability that not every version has. `refuses-unknown`: requests that it does not know cost no session. */
-export type Ability = 'refuses-unknown';
+/**
+ * Ability that not every version has. `refuses-unknown`: requests that it does not know cost no session.
+ * `short-first-turn`: see fencing/race.ts.
+ */
+export type Ability = 'refuses-unknown' | 'short-first-turn';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';
@@ -108,6 +111,8 @@ export interface Heartbeat {
   readonly unstored?: string | undefined;
   /** Whether the sender is a member that is to leave, and can't yet. Absent from an older version. */
   readonly toLeave?: boolean;
+  /** Whether the sender feeds the watchdog of its BMC. Absent from an older version. */
+  readonly feedsBmc?: boolean;
   /** The sender's version of Picket. Absent from the first release, as are its abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];

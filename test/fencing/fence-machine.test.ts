@@ -55,6 +55,25 @@ test('nothing is shot before the delay is over', async () => {
   expect(at.last()?.name).toBe('plan');
 });
 
+test('a shortcut ends the delay and the look beside it; permission is asked all the same', async () => {
+  const at = stage({ delay: 3_000, precheck: 'meanwhile', permit: async () => undefined });
+  stages.push(at);
+  const looking = at.last();
+  await at.cutShort('it shoots nobody');
+  expect(at.told).toEqual(['wait 3000', 'skipped: it shoots nobody']);
+  expect([looking?.name, looking?.signal.aborted, at.last()?.name]).toEqual(['look', true, 'permit']);
+});
+
+test('a shortcut that finds nothing leaves the delay as it is', async () => {
+  const at = stage({ delay: 3_000 });
+  stages.push(at);
+  await at.cutShort(undefined);
+  at.clock.advance(2_999);
+  expect(at.asked).toEqual([]);
+  at.clock.advance(1);
+  expect(at.last()?.name).toBe('plan');
+});
+
 test('a shot without proof confirms nothing: the next method follows at once', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));

@@ -16,6 +16,8 @@ const PACE: Pace = {
   offMs: 500,
   asksPings: false,
 };
+/** Keepalives of 200 ms, and a BMC that is asked without a process. */
+const QUICK: Partial<Pace> = { skew: 400, deadtime: 1_000, offMs: 30, peerIsQuick: true };
 const PLACES: readonly Place[] = ['first', 'second', 'unsure', 'last'];
 
 describe('of two nodes', () => {
@@ -54,6 +56,16 @@ describe('a node waits', () => {
     ['for three when the other may not know its own either', {}, 'last', false, 0, 10_500],
     ['as the file says', { configured: 7_000 }, 'second', false, 0, 7_000],
     ['not at all where the file says so', { configured: 0 }, 'second', false, 0, 0],
+    ['less than a second where all is quick', QUICK, 'second', false, 0, 930],
+    [
+      'as long as an older version needs to come to its turn',
+      { ...QUICK, peerIsQuick: false },
+      'second',
+      false,
+      0,
+      1_430,
+    ],
+    ['for its next turn sooner where all is quick', QUICK, 'first', false, 600, 4 * 1_430 + 1_000 - 600],
     ['not at all when it comes a little late', {}, 'first', false, 900, 0],
     ['for its next turn when the other may be shooting', {}, 'first', false, 1_500, cycle - 1_500],
     ['for its second turn when it seems to be cut off', {}, 'first', true, 0, cycle],
@@ -91,8 +103,9 @@ test('whatever both believe of themselves, whenever each comes to it: one shot l
     { ...PACE, offMs: 20_000, deadtime: 2_000 },
     { ...PACE, skew: 400, deadtime: 1_500, asksPings: true },
     { ...PACE, configured: 30_000 },
+    { ...PACE, ...QUICK },
   ];
-  const late = [0, 500, 1_000, 3_000, 8_000, 12_000, 25_000, 60_000];
+  const late = [0, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 60_000];
   // Two that take themselves for the same would need two different ledgers; see cluster/fencing/race-weights.ts.
   let pairs = 0;
   for (const pace of paces)

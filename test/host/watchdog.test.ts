@@ -1,9 +1,9 @@
 /** The watchdog's device, as a plain file stands for it: what is written to it, and what is never made or set. */
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { createWatchdogs } from '#src/host/watchdog.ts';
+import { createWatchdogs, driverFacts } from '#src/host/watchdog.ts';
 
 let folder = '';
 let device = '';
@@ -61,4 +61,29 @@ it("a character device without its driver's facts is set by wdctl, unless it run
   running.feed();
   running.close(false);
   expect(ran).toEqual(['wdctl']);
+});
+
+/** What Linux 6.1 has in /sys, with the BMC that QEMU emulates. */
+const IPMI = {
+  'module/ipmi_watchdog/parameters/timeout': '17',
+  'module/ipmi_watchdog/parameters/nowayout': 'Y',
+};
+const softdog = (name: string): Record<string, string> => ({
+  [`class/watchdog/${name}/identity`]: 'Software Watchdog',
+  [`class/watchdog/${name}/timeout`]: '60',
+  [`class/watchdog/${name}/nowayout`]: '0',
+});
+const OF_THE_BMC = { identity: 'IPMI', timeout: 17_000, isBmc: true, nowayout: true };
+const OF_SOFTDOG = { identity: 'Software Watchdog', timeout: 60_000, isBmc: false, nowayout: false };
+
+it.each([
+  ['watchdog', 'ipmi_watchdog was loaded first', { ...IPMI, ...softdog('watchdog1') }, OF_THE_BMC],
+  ['watchdog1', 'ipmi_watchdog was loaded first', { ...IPMI, ...softdog('watchdog1') }, OF_SOFTDOG],
+  ['watchdog', 'another driver was loaded first', { ...IPMI, ...softdog('watchdog0') }, OF_SOFTDOG],
+])('whose /dev/%s is when %s', async (name, _, files, facts) => {
+  for (const [path, text] of Object.entries(files)) {
+    await mkdir(dirname(`${folder}/${path}`), { recursive: true });
+    await writeFile(`${folder}/${path}`, `${text}\n`);
+  }
+  expect(driverFacts(name, folder)).toEqual(facts);
 });

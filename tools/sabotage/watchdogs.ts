@@ -3,6 +3,34 @@ import type { Sabotage } from './sabotage.ts';
 
 export const WATCHDOGS: readonly Sabotage[] = [
   {
+    name: 'shoots-after-standing-still',
+    what: 'A node that has not fed the watchdog of its BMC for long shoots in its turn all the same.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/fencing/race-controller.ts',
+        find: 'return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());',
+        replace: 'return 0;',
+      },
+    ],
+    seeds: 1,
+    scenario: 'bmc-watchdog-node-that-stood-still-yields',
+  },
+  {
+    name: 'unfed-since-its-shot',
+    what: 'A peer that has not fed the watchdog of its BMC for long counts as harmless, also if it has shot before.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/fencing/race-controller.ts',
+        find: 'knowsFor: times.unheardFor - silenceOf(config().heartbeat)',
+        replace: 'knowsFor: 0',
+      },
+    ],
+    seeds: 1,
+    scenario: 'bmc-watchdog-node-stands-still-after-its-shot',
+  },
+  {
     name: 'self-fence-too-early',
     what: 'A silent node counts as reset by its watchdog after a deadtime.',
     rules: ['S1', 'S2'],

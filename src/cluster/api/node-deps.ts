@@ -2,6 +2,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
+import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type {
   Clock,
   Commands,
@@ -39,6 +40,7 @@ export interface NodeDeps {
   readonly initial: DurableState;
   readonly agents: AgentRegistry;
   readonly catalog: AgentCatalog;
+  readonly readBmcTimer: ReadBmcTimer;
   readonly events: EventLog;
   readonly runFolder: string;
   /** Folder for data about guests that survives a reboot; absent where nothing is kept. */

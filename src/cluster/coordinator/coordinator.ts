@@ -31,6 +31,7 @@ import { createServiceController, type ServiceController } from '#src/cluster/se
 import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceJob, FenceProgress, FenceRequest, FenceWish } from '#src/fencing/fence-types.ts';
 import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
@@ -55,7 +56,7 @@ export interface CoordinatorDeps {
   readonly ledgerBeforeDoubt: Ledger | undefined;
   readonly doubts: readonly Doubt[];
   readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
-  readonly quorum: Pick<QuorumController, 'verdict' | 'witness' | 'permit' | 'cutOff'>;
+  readonly quorum: Pick<QuorumController, 'verdict' | 'witness' | 'permit' | 'cutOff' | 'watchdog'>;
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly agents: AgentRegistry;
   readonly submit: Submit;
@@ -70,6 +71,7 @@ export interface CoordinatorDeps {
   readonly saidOnTheWay: (service: string, words: string) => void;
   readonly powerOn: FenceControllerDeps['powerOn'];
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
+  readonly readBmcTimer: ReadBmcTimer;
   readonly agentsGone: Promise<void>;
   readonly fenceAsked: (node: NodeId) => FenceWish | undefined;
   readonly answersPing: FenceControllerDeps['answersPing'];
@@ -316,6 +318,12 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
         const { unheardFor, restarted = false } = deps.membership.peer(peer) ?? {};
         return { knownFor, silentFor: silent, unheardFor, restarted };
       },
+      lastHeard: () => deps.membership.peer(peer)?.heartbeat,
+      async readPeerTimer(cancel) {
+        const node = config().nodes.find(({ id }) => id === peer);
+        return node && deps.readBmcTimer(node, cancel);
+      },
+      feedBeforeShot: () => deps.quorum.watchdog?.feedBeforeShot() ?? -Infinity,
       grace: () => grace(peer).delay,
       cutOff: deps.quorum.cutOff,
       permit: deps.quorum.permit(peer),

@@ -28,6 +28,8 @@ import { type AskToFence, createHelp } from './fencing-by-others.ts';
 import { fenceEvent, fromWhom, lettingIn } from './messages.ts';
 import { restoreAll } from './power-restore.ts';
 
+export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
+
 export interface FenceControllerDeps {
   readonly self: NodeId;
   readonly config: () => ClusterConfig;
@@ -44,7 +46,7 @@ export interface FenceControllerDeps {
   /** Resolves, within a few seconds, when `delay` is known. */
   readonly ready?: () => Promise<void>;
   /** Delay before the first shot at the node. */
-  readonly delay: (node: NodeId) => { readonly delay: Millis; readonly why: string };
+  readonly delay: (node: NodeId) => Delay;
   /** Check before the first shot at the node; see FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
   /** Awaited before each further try, when all methods have failed. */
@@ -173,15 +175,15 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       return;
     }
     const asked = deps.asked(node);
-    const { delay, why } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
-    const waits = delay > 0 ? 'meanwhile' : 'none';
+    const { why, ...wait } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
+    const waits = wait.delay > 0 ? 'meanwhile' : 'none';
     const precheck = run.record.lookFirst && asked === undefined ? 'first' : waits;
     const request: FenceRequest = {
       id: run.id,
       target: { id: node, name: nameOf(node) },
       methods,
       action: wishFor(node, run),
-      delay,
+      ...wait,
       delayWhy: why,
       precheck,
       doubted: (device) => isDoubted(node, device),
@@ -285,6 +287,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       }
       case 'confirmed':
         return confirmed(node, run, progress);
+      case 'delay-skipped':
       case 'powered-on':
       case 'power-on-failed':
       case 'cancelled':

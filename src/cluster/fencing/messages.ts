@@ -24,6 +24,8 @@ export function fenceEvent(
   switch (progress.type) {
     case 'waiting':
       return event('fence.waiting', `waiting before fencing ${node}: ${progress.why}`);
+    case 'delay-skipped':
+      return event('fence.delay-skipped', `no longer waiting before fencing ${node}: ${progress.why}`);
     case 'held-back':
       return event('fence.isolated', `not fencing ${node}: ${progress.why}`);
     case 'letting-in':

@@ -1,11 +1,23 @@
 /** The race of two nodes for the fence device, during one view: when this node may shoot the other one. */
 import type { ClusterConfig } from '#src/config/model.ts';
+import type { PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
-import { type Place, untilOthersTurnIsOver, untilTurn } from '#src/fencing/race.ts';
+import {
+  MARGIN,
+  type Pace,
+  type Place,
+  stepOf,
+  type Turn,
+  untilOthersTurnIsOver,
+  untilTurn,
+} from '#src/fencing/race.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
+import type { Delay } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
-import { type LossTimes, paceOf, raceTurn, sinceLoss } from './race-weights.ts';
+import { findUnfed, type PeerWatchdogDeps } from './peer-watchdog.ts';
+import { type LossTimes, paceOf, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
 
 export interface RaceControllerDeps {
   readonly self: NodeId;
@@ -16,6 +28,11 @@ export interface RaceControllerDeps {
   readonly knowsLittle: boolean;
   /** Times of the loss; undefined when this daemon has never heard the peer. */
   readonly times: () => LossTimes | undefined;
+  /** The last heartbeat of the peer. */
+  readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
+  readonly readPeerTimer: PeerWatchdogDeps['read'];
+  /** See WatchdogController. */
+  readonly feedBeforeShot: () => Millis;
   /** Delay that cluster.xml sets before the peer is fenced: both sides wait that long, so it comes on top. */
   readonly grace: () => Millis;
   /** Signs that this node is the one that is cut off. Bounded; never rejects. */
@@ -28,11 +45,14 @@ export interface RaceControllerDeps {
 export interface RaceController {
   /** Looks for signs that this node is cut off. */
   look(): Promise<void>;
-  delay(): { readonly delay: Millis; readonly why: string };
+  delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
   /** Waits, before another try, until a shot can't cross that of the other one. */
   againPermitted(): Promise<void>;
 }
+
+const STOOD_STILL =
+  'lets the other go first: this node has not fed the watchdog of its BMC for a while, so the other may be shooting now';
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
   const { config, clock, ledger } = deps;
@@ -40,6 +60,8 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   let sign: string | undefined;
   /** Whether a ping target answered a moment ago: it need not be asked again before a shot that can't wait. */
   let isFresh = false;
+  /** Until when a shot may leave out of turn, as the peer's watchdog was not fed; monotonic ms. */
+  let unopposedUntil: Millis = -Infinity;
 
   function elapsed(place: Place): Millis {
     const times = deps.times();
@@ -47,11 +69,46 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     return since - deps.grace();
   }
 
-  function left(place: Place): Millis {
-    return untilTurn(paceOf(config(), ledger), place, sign !== undefined, elapsed(place));
+  function pace(): Pace {
+    const peerIsQuick = deps.lastHeard()?.abilities?.includes('short-first-turn') === true;
+    return { ...paceOf(config(), ledger), peerIsQuick };
   }
 
-  const turn = (): ReturnType<typeof raceTurn> => raceTurn({ ...deps, config: config() });
+  function left(place: Place): Millis {
+    if (clock.now() <= unopposedUntil) return 0;
+    return untilTurn(pace(), place, sign !== undefined, elapsed(place));
+  }
+
+  /** Time until a shot has landed that the peer may have sent out of turn, as this node did not feed its watchdog. */
+  function owedForStandstill(): Millis {
+    return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());
+  }
+
+  function peerSilence(): PeerSilence | undefined {
+    const times = deps.times();
+    if (deps.lastHeard()?.feedsBmc !== true || times?.unheardFor === undefined || times.restarted)
+      return undefined;
+    return { silentFor: times.silentFor, knowsFor: times.unheardFor - silenceOf(config().heartbeat) };
+  }
+
+  async function shortcut(cancel: AbortSignal): Promise<string | undefined> {
+    const grace = -elapsed(turn().place);
+    if (deps.grace() > 0 && grace > 0) await pause(clock, grace, cancel);
+    const timing = (): ClusterConfig['heartbeat'] => config().heartbeat;
+    const found = await findUnfed({ read: deps.readPeerTimer, silence: peerSilence, timing, clock }, cancel);
+    if (found === undefined || clock.now() > found.askedAt + MARGIN) return undefined;
+    unopposedUntil = found.askedAt + MARGIN;
+    const seconds = (found.unfedFor / 1_000).toFixed(1);
+    return `it has not fed the watchdog of its BMC for ${seconds} s, so it shoots nobody`;
+  }
+
+  function whyWait({ place, why }: Turn, delay: Millis): string {
+    if (sign !== undefined) return `lets the other go first: ${sign}`;
+    const isLate = place === 'first' && delay > deps.grace();
+    return isLate ? 'comes too late for its own turn: the other node, if it lives, may be shooting now' : why;
+  }
+
+  const turn = (): Turn => raceTurn({ ...deps, config: config() });
 
   return {
     async look() {
@@ -60,25 +117,22 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       isFresh = found.reached;
     },
     delay() {
-      const { place, why } = turn();
-      const delay = left(place);
-      if (sign !== undefined) return { delay, why: `lets the other go first: ${sign}` };
-      const isLate = place === 'first' && delay > deps.grace();
-      return {
-        delay,
-        why: isLate
-          ? 'comes too late for its own turn: the other node, if it lives, may be shooting now'
-          : why,
-      };
+      const mine = turn();
+      const [owed, inTurn] = [owedForStandstill(), left(mine.place)];
+      const why = owed > inTurn ? STOOD_STILL : whyWait(mine, inTurn);
+      const delay = Math.max(owed, inTurn);
+      return { delay, why, ...(delay > owed && { shortcut }) };
     },
     async againPermitted() {
       const { place } = turn();
-      if (place === 'first')
-        await pause(clock, untilOthersTurnIsOver(paceOf(config(), ledger), elapsed(place)));
+      if (place === 'first') await pause(clock, untilOthersTurnIsOver(pace(), elapsed(place)));
+      const owed = owedForStandstill();
+      if (owed > 0) await pause(clock, owed);
     },
     async permit(cancel) {
       const { place } = turn();
-      for (let ms = left(place); ms > 0 && !cancel.aborted; ms = left(place))
+      const wait = (): Millis => Math.max(owedForStandstill(), left(place));
+      for (let ms = wait(); ms > 0 && !cancel.aborted; ms = wait())
         await pause(clock, Math.max(ms, 1), cancel);
       const isKnown = isFresh && place === 'first';
       isFresh = false;

@@ -25,6 +25,7 @@ import type {
 } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { Membership } from '#src/membership/membership.ts';
+import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
@@ -93,6 +94,18 @@ export interface QuorumController {
   waits(): readonly Wait[];
   warnings(): readonly string[];
   stop(): void;
+}
+
+/** What membership asks of the quorum controller, which is made after it. */
+export function quorumDelegate(
+  quorum: () => QuorumController,
+): Required<Pick<MembershipDelegate, 'proposing' | 'votePromised' | 'quorate' | 'feedsBmc'>> {
+  return {
+    proposing: (epoch, members) => quorum().proposing(epoch, members),
+    votePromised: () => quorum().votePromised(),
+    quorate: () => quorum().now().quorate,
+    feedsBmc: () => quorum().watchdog?.feedsBmc() === true,
+  };
 }
 
 export function createQuorumController(deps: QuorumControllerDeps): QuorumController {

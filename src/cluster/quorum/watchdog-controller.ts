@@ -26,6 +26,7 @@ import {
   watchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import {
   type Cancel,
   type Clock,
@@ -70,6 +71,13 @@ export interface WatchdogController {
   follow(): void;
   /** Whether the watchdog resets this node unless it is fed. */
   armed(): boolean;
+  /** Whether the watchdog is that of this node's BMC, and is fed. */
+  feedsBmc(): boolean;
+  /**
+   * Feeds now, if this node may. Returns until when (monotonic) its BMC last showed it as one that stands still, by the
+   * rule of fencing/bmc-watchdog.ts; -Infinity when it never did.
+   */
+  feedBeforeShot(): Millis;
   /** Why nothing is started here now: the others may count this node as reset soon. */
   forbidsStart(): string | undefined;
   /** Stops the watchdog, as this node has given everything away and has left. */
@@ -97,6 +105,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
   let fedAt: Millis = 0;
+  /** Whether the watchdog, when it was last open, was that of the BMC. */
+  let isBmc = false;
+  /** End of the last long time between two feedings. */
+  let unfedUntil: Millis = -Infinity;
   /** Why the watchdog is shut, or starves. */
   let why = '';
   let openAt: Millis = 0;
@@ -131,6 +143,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       watchdog = opened;
       care = { ...current, timeout: opened.timeout };
       fedAt = clock.now();
+      isBmc = opened.isBmc;
+      // Nobody has fed it since the last daemon, or since it failed.
+      if (isBmc && isRunning) unfedUntil = fedAt;
       state = 'fed';
       why = '';
       const message = `the watchdog ${current.device} (${opened.identity}) is armed: it resets this node when it is not fed for ${seconds(opened.timeout)}${latestReset(opened) > opened.timeout ? ', on some boards for twice as long' : ''}`;
@@ -172,7 +187,15 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
   }
 
+  /** Notes a long time since the last feeding. After its timeout the timer has run out, and shows nothing. */
+  function noteUnfed(): void {
+    const now = clock.now();
+    if (isBmc && now - fedAt >= unfedLimit(deps.config().heartbeat))
+      unfedUntil = Math.min(now, fedAt + (care?.timeout ?? 0));
+  }
+
   function feed(open: Watchdog): void {
+    const began = clock.now();
     try {
       open.feed();
     } catch (error) {
@@ -182,8 +205,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     }
     if (state === 'starving')
       emit({ name: 'watchdog.fed', message: 'the watchdog is fed again: this node is not reset' });
+    noteUnfed();
     state = 'fed';
-    fedAt = clock.now();
+    fedAt = began;
     why = '';
   }
 
@@ -243,6 +267,14 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     },
     follow,
     armed: () => watchdog !== undefined,
+    feedsBmc: () => isBmc && state === 'fed',
+    feedBeforeShot() {
+      if (!isBmc) return -Infinity;
+      timer();
+      tick();
+      noteUnfed();
+      return unfedUntil;
+    },
     forbidsStart() {
       if (care?.strict !== true || isFresh(clock.now(), care.patience, deps.supportedAt())) return undefined;
       return 'no majority of the nodes has heard this one lately, and its watchdog may reset it';

@@ -54,6 +54,12 @@ const CATALOGUE = {
   },
   fence: {
     'called-off': once('info', 'the node is a member again; it was not shot', 'node', 'failover'),
+    'delay-skipped': here(
+      'info',
+      'the watchdog of its BMC shows that the node can not shoot',
+      'node',
+      'failover',
+    ),
     'device-failed': here('warning', 'a fence device does not work from here', 'node'),
     'device-ok': here('info', 'a fence device works again', 'node'),
     failed: here(

@@ -3,6 +3,7 @@
  * eight, with dice of their own; the others stay the same.
  */
 import { createDice, type Dice } from '#src/sim/random.ts';
+import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import type { RandomCluster } from './cluster.ts';
 
 const SALT = 0xd06;
@@ -15,9 +16,12 @@ const SELF = '<method name="self"/>';
 export function withWatchdogs(seed: number, cluster: RandomCluster): RandomCluster {
   if (seed % ONE_OF !== WHICH) return cluster;
   const dice = createDice(seed ^ SALT);
-  const watchdog = `  <watchdog timeout="${dice.pick(['4s', '6s', '10s'])}"/>\n`;
-  const xml = cluster.xml.replace('  <clusternodes>', `${watchdog}  <clusternodes>`);
+  const timeout = dice.pick(['4s', '6s', '10s']);
   const isMajority = cluster.nodes.length > 2 || cluster.witness;
+  // Two nodes that race read each other's.
+  const device = !isMajority && dice.chance(0.75) ? ` device="${BMC_WATCHDOG}"` : '';
+  const watchdog = `  <watchdog${device} timeout="${timeout}"/>\n`;
+  const xml = cluster.xml.replace('  <clusternodes>', `${watchdog}  <clusternodes>`);
   return { ...cluster, xml: isMajority ? withSelf(dice, xml) : xml };
 }
 

@@ -28,7 +28,7 @@ function controllerWith(
   });
 }
 
-const FACTS = { identity: 'one of the test', timeout: 10_000, isFile: false, nowayout: false };
+const FACTS = { identity: 'one of the test', timeout: 10_000, isFile: false, isBmc: false, nowayout: false };
 
 test('a watchdog that is being opened when the node leaves is stopped', async () => {
   const closed: boolean[] = [];

@@ -45,6 +45,7 @@ export function coordinatorOn(
     quorum: {
       verdict: () => ({ quorate: true, reason: 'two-node rule' }),
       witness: () => undefined,
+      watchdog: undefined,
       permit: () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),
     },
@@ -65,6 +66,7 @@ export function coordinatorOn(
     startFence: () => {
       throw new Error('nobody is lost');
     },
+    readBmcTimer: async () => undefined,
     agentsGone: Promise.resolve(),
     powerOn: () => Promise.resolve(undefined),
     fenceAsked: () => undefined,

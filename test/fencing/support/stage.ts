@@ -66,6 +66,7 @@ export function stage(over: Partial<FenceRequest>) {
   const told: string[] = [];
   const asked: Asked[] = [];
   const watched = Promise.withResolvers<void>();
+  const shortcut = Promise.withResolvers<string | undefined>();
   let settle: { resolve: (answer: never) => void; reject: (error: Error) => void } | undefined;
   const actorFor = <K extends keyof Answers>(name: K, methodOf: (input: never) => string) =>
     fromPromise<Answers[K], never>(({ input, signal }) => {
@@ -90,6 +91,8 @@ export function stage(over: Partial<FenceRequest>) {
       letIn: actorFor('letIn', () => '') as never,
       // It waits beside the pause: answered by `comesBack`.
       watch: fromPromise<void, never>(() => watched.promise) as never,
+      // It runs beside the delay: answered by `cutShort`.
+      shortcut: fromPromise<string | undefined, never>(() => shortcut.promise) as never,
       permit: actorFor('permit', () => '') as never,
     },
     actions: {
@@ -99,6 +102,7 @@ export function stage(over: Partial<FenceRequest>) {
       reportLettingIn: (_, { reading }) => void told.push(`let in: ${reading}`),
       reportUnhelped: (_, { context, wait }) =>
         void told.push(`unhelped ${context.failure?.reason} wait ${wait}`),
+      reportSkipped: (_, why) => void told.push(`skipped: ${why}`),
       reportWait: (_, { delay }) => void told.push(`wait ${delay}`),
     },
   });
@@ -123,6 +127,10 @@ export function stage(over: Partial<FenceRequest>) {
     },
     comesBack: async () => {
       watched.resolve();
+      await new Promise((turn) => setImmediate(turn));
+    },
+    cutShort: async (why: string | undefined) => {
+      shortcut.resolve(why);
       await new Promise((turn) => setImmediate(turn));
     },
     breakDown: async () => {

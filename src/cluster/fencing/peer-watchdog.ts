@@ -1,0 +1,38 @@
+/** Reads the watchdog timer of the peer's BMC during a race, until it shows whether the peer can shoot. */
+import type { HeartbeatConfig } from '#src/config/model.ts';
+import { type BmcTimer, judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+
+export interface PeerWatchdogDeps {
+  /** See ReadBmcTimer. */
+  readonly read: (cancel: AbortSignal) => Promise<BmcTimer | undefined>;
+  /** Undefined unless the peer's last heartbeat said that it feeds that timer. */
+  readonly silence: () => PeerSilence | undefined;
+  readonly timing: () => HeartbeatConfig;
+  readonly clock: Clock;
+}
+
+export interface Unfed {
+  readonly unfedFor: Millis;
+  /** When the BMC was asked, monotonic ms: the peer may have gone on at any time since. */
+  readonly askedAt: Millis;
+}
+
+/** A BMC has few sessions, and the shot needs one. */
+const MOST_READINGS = 8;
+
+/** Resolves with the reading that shows the peer unable to shoot; undefined when none does. */
+export async function findUnfed(deps: PeerWatchdogDeps, cancel: AbortSignal): Promise<Unfed | undefined> {
+  for (let reading = 0; reading < MOST_READINGS; reading += 1) {
+    if (cancel.aborted || deps.silence() === undefined) return undefined;
+    const askedAt = deps.clock.now();
+    const timer = await deps.read(cancel);
+    const silence = deps.silence();
+    if (timer === undefined || silence === undefined) return undefined;
+    const verdict = judgeTimer(timer, silence, deps.timing());
+    if (verdict.kind === 'no-proof') return undefined;
+    if (verdict.kind === 'unfed') return { unfedFor: verdict.unfedFor, askedAt };
+    await pause(deps.clock, verdict.wait, cancel);
+  }
+  return undefined;
+}
