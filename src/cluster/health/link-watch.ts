@@ -44,6 +44,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
   const faults = new Map<string, Told<string>>();
   /** Of each link whose fault is reported. */
   const warnings = new Map<string, Warning>();
+  /** Links whose fault was reported, and which have carried no heartbeats since. */
+  const unproven = new Set<string>();
   let timer: Cancel = () => {};
   let stopped = false;
   /** Whether no fault was seen at the last look, and none is reported. */
@@ -70,6 +72,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
     const wayOut = linkAdvice(trouble, deps.nodeName, (id) => deps.address(id, index));
     const since = warnings.get(link)?.since ?? deps.clock.wall();
     warnings.set(link, { ...advise`${text}. To mend it, ${wayOut}`, since });
+    unproven.add(link);
+    deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
   function look(): void {
@@ -93,15 +97,18 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
     }
     const found = linkFaults({ ...deps, links, peers, unbound: deps.unbound() });
     if (found.length === 0 && quiet) return;
-    for (const link of links) {
+    for (const [index, link] of links.entries()) {
       const fault = found.find((one) => one.link === link);
-      if (!isNew(faults, link, fault?.text ?? '', '')) continue;
-      if (fault === undefined) warnings.delete(link);
-      else warn(fault);
-      const message = fault?.text ?? `link ${link} is fine again`;
-      deps.emit({ name: fault === undefined ? 'link.ok' : 'link.fault', message, data: { link } });
+      if (isNew(faults, link, fault?.text ?? '', '')) {
+        if (fault === undefined) warnings.delete(link);
+        else warn(fault);
+      }
+      // A fault also ends with the death of the peer, which mends nothing.
+      const isUp = fault === undefined && peers.some((peer) => peer.links[index]?.up === true);
+      if (isUp && !warnings.has(link) && unproven.delete(link))
+        deps.emit({ name: 'link.ok', message: `link ${link} is fine again`, data: { link } });
     }
-    quiet = found.length === 0 && warnings.size === 0;
+    quiet = found.length === 0 && unproven.size === 0;
   }
 
   return {

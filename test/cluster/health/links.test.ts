@@ -51,6 +51,21 @@ test('a node that falls off one link is named by all, and so is its return', asy
   expect(statusOf(world, 1).view?.epoch).toBe(epoch);
 });
 
+test('a link whose peer dies is not called fine before it carries heartbeats again', async () => {
+  const world = await runningCluster({ nodes: 2, services, domains }, 5);
+  const { deadtime, keepalive } = world.config.heartbeat;
+  const told = (): readonly string[] =>
+    eventsOf(world, 1).flatMap(({ name }) => (name === 'link.ok' ? name : []));
+  world.network.cut(1, 2, { link: 1 });
+  await world.run(deadtime + 4 * keepalive);
+  world.host(2).powerOff();
+  await world.run(3 * deadtime);
+  expect(told()).toEqual([]);
+  world.network.heal();
+  world.host(2).powerOn();
+  await world.until('the link is fine', () => told().length === 1);
+});
+
 test('a cable that works in one direction only is named for that', async () => {
   const world = await runningCluster(THREE);
   const { deadtime, keepalive } = world.config.heartbeat;
