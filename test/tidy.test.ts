@@ -98,7 +98,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     // `picket check`, `picket doctor` and `picket report`, which look at this host; see biome.json.
     ...['report/', 'inspect/', 'host/kernel.ts', 'resources/node/journal-format.ts'],
     // `picket init` and what else changes the set-up of hosts.
-    ...['setup/', 'host/shell.ts'],
+    ...['setup/', 'host/shell.ts', 'host/datagrams.ts'],
     // `picket simulate` alone.
     'whatif/',
   ],
@@ -146,6 +146,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'cli/': ['node:path', 'node:readline', 'node:util'],
   'control/': ['node:http', 'node:stream'],
   'wire/': ['node:crypto'],
+  'fencing/agents/ipmi/lan/': ['node:crypto'],
 };
 const IO_PACKAGES = ['execa', 'pino'];
 

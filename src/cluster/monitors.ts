@@ -212,7 +212,12 @@ export function createWatches(deps: WatchesDeps): Watches {
     ...{ nodeName: nodeName(self), boot: deps.boot, emit },
     devices: () => config().nodes.find(({ id }) => id === self)?.unfence ?? [],
     mayRun: () => epoch() !== undefined && deps.quorate(),
-    ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), catalog: deps.catalog },
+    ports: {
+      ...ports,
+      commands: confirmedCommands(ports.commands, confirmed),
+      confirmed,
+      catalog: deps.catalog,
+    },
     notes: createUnfenceNotes(ports.files, `${deps.runFolder}/unfence.json`, ports.log),
     changed: () => health.follow(),
   });
@@ -276,7 +281,10 @@ export function createWatches(deps: WatchesDeps): Watches {
     const view = agreement.activeView;
     if (view === undefined || deps.membership().held(peer) !== undefined) return;
     // The coordinator would use the devices, or its successor when it is the one that is late.
-    if (agreement.isCoordinator || view.epoch.proposer === peer) devices.checkNow(nodeName(peer));
+    if (!agreement.isCoordinator && view.epoch.proposer !== peer) return;
+    // A BMC has few sessions: of the members only that one keeps any which is the first to propose the next view.
+    const successor = Math.min(...view.members.map(({ id }) => id).filter((id) => id !== peer));
+    devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
   }
 
   /** A device that has just fenced a node works: what stands against it is out of date. */

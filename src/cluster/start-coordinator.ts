@@ -66,7 +66,8 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
   const counted = createDirectiveCounter(agreement.ledger, members, place);
   const submit: CoordinatorDeps['submit'] = (values, ordered) =>
     agreement.replicate(counted(withForeignFields(agreement.ledger, values), ordered));
-  const commands = confirmedCommands(ports.commands, () => membership.stallCheck.confirmed());
+  const confirmed = (): Promise<void> | undefined => membership.stallCheck.confirmed();
+  const commands = confirmedCommands(ports.commands, confirmed);
   const configCoordinator = configManager.lead(view, {
     services: () => coordinator.services,
     submit,
@@ -86,10 +87,16 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
       return rpc.order(view, node, service, operation, target);
     },
     saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),
-    startFence: (request, observer) => startFence(request, { ...ports, commands, log, catalog }, observer),
+    startFence: (request, observer) =>
+      startFence(request, { ...ports, commands, confirmed, log, catalog }, observer),
     powerOn: (request, method) =>
       // A node that is recorded as fenced gets its power back, whatever becomes of the view.
-      powerOnOnce(request, method, { ...ports, commands, log, catalog }, new AbortController().signal),
+      powerOnOnce(
+        request,
+        method,
+        { ...ports, commands, confirmed, log, catalog },
+        new AbortController().signal,
+      ),
     readBmcTimer: parts.node.readBmcTimer,
     agentsGone: parts.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),

@@ -1,9 +1,10 @@
-/** One simulated BMC per node: OpenIPMI's ipmi_sim, answering IPMI 2.0 (lanplus, cipher suite 3) with a real handshake. */
+/** One simulated BMC per node: OpenIPMI's ipmi_sim (IPMI 2.0 with cipher suite 3, and 1.5), or that of small-bmc/. */
 import { spawn } from 'node:child_process';
 import { openSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { bmcAddress } from './network.ts';
 import { run } from './run.ts';
+import type { SmallBmcSettings } from './small-bmc/main.ts';
 import { until } from './until.ts';
 
 /** The BMC's only administrator. */
@@ -22,6 +23,18 @@ export interface BmcPlace {
   readonly prefix: string;
   readonly node: string;
   readonly index: number;
+  /** The small BMC in place of ipmi_sim. */
+  readonly small?: SmallBmcChoice | undefined;
+}
+
+export interface SmallBmcChoice {
+  /** Timeout with which a feeding arms its watchdog: that of <watchdog> in cluster.xml. */
+  readonly watchdogMs: number;
+}
+
+/** The node's /dev/watchdog, where its BMC is the small one. */
+export function watchdogFile({ lab, node }: BmcPlace): string {
+  return `${lab}/nodes/${node}/watchdog`;
 }
 
 function configuration({ lab, node, index }: BmcPlace, password: string): string {
@@ -43,18 +56,49 @@ ${auths.join('\n')}
 `;
 }
 
+/** Writes its files, and gives its command line. */
+async function prepareIpmiSim(place: BmcPlace, password: string, folder: string): Promise<readonly string[]> {
+  // The simulator keeps users in its state folder: an old password would survive a new configuration.
+  await rm(`${folder}/state`, { recursive: true, force: true });
+  await mkdir(`${folder}/state`);
+  await writeFile(`${folder}/lan.conf`, configuration(place, password));
+  await writeFile(`${folder}/bmc.emu`, EMULATOR);
+  return ['ipmi_sim', '-n', '-c', `${folder}/lan.conf`, '-f', `${folder}/bmc.emu`, '-s', `${folder}/state`];
+}
+
+async function prepareSmallBmc(
+  place: BmcPlace,
+  password: string,
+  folder: string,
+): Promise<readonly string[]> {
+  const { lab, node, index, small } = place;
+  const settings: SmallBmcSettings = {
+    ...{ host: bmcAddress(index), port: 623, guid: `a123456789abcdefa12345678900000${index}` },
+    users: [
+      { name: BMC_USER, password, level: 4 },
+      { name: BMC_VIEWER, password, level: 2 },
+    ],
+    slots: 8,
+    script: [`${lab}/bin/chassis.sh`, lab, node],
+    watchdogFile: watchdogFile(place),
+    ...small,
+  };
+  await writeFile(`${folder}/settings.json`, JSON.stringify(settings));
+  return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${folder}/settings.json`];
+}
+
 /** Starts the BMC (again) with this password; resolves when it answers. Rejects after 10 s, with its output. */
 export async function startBmc(place: BmcPlace, password: string): Promise<void> {
   const folder = `${place.lab}/bmc/${place.node}`;
   await stopBmc(place);
-  // The simulator keeps users in its state folder: an old password would survive a new configuration.
-  await rm(`${folder}/state`, { recursive: true, force: true });
-  await mkdir(`${folder}/state`, { recursive: true });
-  await writeFile(`${folder}/lan.conf`, configuration(place, password));
-  await writeFile(`${folder}/bmc.emu`, EMULATOR);
+  await mkdir(folder, { recursive: true });
+  const program = await (place.small === undefined ? prepareIpmiSim : prepareSmallBmc)(
+    place,
+    password,
+    folder,
+  );
   const out = openSync(`${folder}/out`, 'a');
-  const files = ['-c', `${folder}/lan.conf`, '-f', `${folder}/bmc.emu`, '-s', `${folder}/state`];
-  const child = spawn('ip', ['netns', 'exec', `${place.prefix}sw`, 'ipmi_sim', '-n', ...files], {
+  const child = spawn('ip', ['netns', 'exec', `${place.prefix}sw`, ...program], {
     detached: true,
     stdio: ['ignore', out, out],
   });

@@ -9,7 +9,15 @@ import { spawn } from 'node:child_process';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { type BmcPlace, bmcRuns, ipmitool, startBmc, stopBmc } from './bmc.ts';
+import {
+  type BmcPlace,
+  bmcRuns,
+  ipmitool,
+  type SmallBmcChoice,
+  startBmc,
+  stopBmc,
+  watchdogFile,
+} from './bmc.ts';
 import { applyFaults, type Fault, silence } from './faults.ts';
 import {
   bmcAddress,
@@ -42,6 +50,8 @@ export interface Lab {
   disk(node: string): string;
   /** The node's file with the boot id: another value after every boot. */
   bootIdFile(node: string): string;
+  /** With `smallBmc`: the file through which the node feeds the watchdog of its BMC, for `picketd --watchdog`. */
+  watchdogFile(node: string): string;
   /** A path of the node (such as /run/picket/control.sock) as the test reaches it; valid until the node dies. */
   inside(node: string, path: string): Promise<string>;
   /** The shell script that every boot of the node runs. */
@@ -109,12 +119,15 @@ export interface LabOptions {
   readonly nodes?: readonly string[];
   /** Default `s3cret`. */
   readonly password?: string;
+  /** The small BMC, which has a watchdog and cipher suite 17, in place of ipmi_sim. */
+  readonly smallBmc?: SmallBmcChoice;
 }
 
 /** Builds the network and the BMCs; no node is on yet. Rejects with what the system said, leaving nothing behind. */
 export async function createLab({
   nodes = ['n1', 'n2'],
   password = 's3cret',
+  smallBmc,
 }: LabOptions = {}): Promise<Lab> {
   const folder = await mkdtemp(join(tmpdir(), 'picket-lab-'));
   await chmod(folder, 0o755);
@@ -141,7 +154,9 @@ export async function createLab({
     await gone;
     await rm(folder, { recursive: true, force: true });
   };
-  const places = new Map(nodes.map((node, index) => [node, { lab: folder, prefix, node, index }]));
+  const places = new Map(
+    nodes.map((node, index) => [node, { lab: folder, prefix, node, index, small: smallBmc }]),
+  );
   const passwords = new Map(nodes.map((node) => [node, password]));
   try {
     await buildNetwork(prefix, nodes);
@@ -192,6 +207,7 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
     bmcAddress: (node) => bmcAddress(place(node).index),
     disk: (node) => own(node, 'disk'),
     bootIdFile: (node) => own(node, 'boot-id'),
+    watchdogFile: (node) => watchdogFile(place(node)),
     inside: async (node, path) => `/proc/${await running(node)}/root${path}`,
     install: (node, script) => writeFile(own(node, 'rc'), script),
     output: (node) => readFile(own(node, 'rc.log'), 'utf8').catch(() => ''),

@@ -1,11 +1,12 @@
 /** What `picket init` and its relatives need of the world: shells on hosts, fence agents that run here, and a person. */
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
+import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files, Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openShell } from '#src/host/shell.ts';
-import { testFromHere, tryBmc } from '#src/setup/try-device.ts';
+import { type TryPorts, testFromHere, tryBmc } from '#src/setup/try-device.ts';
 import { CliError } from '../run.ts';
 import { type Asker, terminalAsker } from './ask.ts';
 import type { TryBmc } from './gather-bmcs.ts';
@@ -25,7 +26,7 @@ const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
 export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const asker = mayAsk ? terminalAsker() : undefined;
   const files = createFiles();
-  const agentPorts = { clock: createClock(), commands: createCommands(), files };
+  const agentPorts = createTryPorts();
   // An agent of ssh keys and the like are known by the environment.
   const env = Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
@@ -60,8 +61,18 @@ async function readSecret(files: Files, path: string): Promise<string> {
 export function createTester(): (
   ...about: Tail<Parameters<typeof testFromHere>>
 ) => ReturnType<typeof testFromHere> {
-  const ports = { clock: createClock(), commands: createCommands(), files: createFiles() };
+  const ports = createTryPorts();
   return (config, node, self) => testFromHere(ports, config, node, self);
+}
+
+function createTryPorts(): TryPorts {
+  return {
+    clock: createClock(),
+    commands: createCommands(),
+    datagrams: createDatagrams(),
+    random: createRandom(),
+    files: createFiles(),
+  };
 }
 
 type Tail<T extends readonly unknown[]> = T extends readonly [unknown, ...infer Rest] ? Rest : never;

@@ -7,6 +7,7 @@ import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { checkDevice, type DeviceCheck } from '#src/fencing/agents/device-check.ts';
 import { fenceDevices, type ListedDevice } from '#src/fencing/agents/device-list.ts';
+import { type KeptSessions, keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
 import { CALLS_PER_SHOT, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -16,8 +17,11 @@ import type { Tried } from './tests-by-fence.ts';
 export interface DeviceWatch {
   /** Checks all devices now, then every fence_check_interval. Call it again after a reload. */
   start(): void;
-  /** Checks the devices of a node that may have to be fenced soon, unless they just were. */
-  checkNow(node: string): void;
+  /**
+   * Checks the devices of a node that may have to be fenced soon, unless they just were. `ahead`: this node would do
+   * it, so it logs in to them now, until the node is back.
+   */
+  checkNow(node: string, ahead: boolean): void;
   /**
    * Checks devices of a node that is back: those that failed may have died with it, and while it was being fenced they were
    * left out.
@@ -54,6 +58,8 @@ export interface DeviceWatchDeps {
 
 /** How long a check of a device counts. */
 const FRESH_MS = 10_000;
+/** How long beyond a deadtime sessions are kept for a fence: it may have to wait for its turn. */
+const KEPT_MS = 20_000;
 /** Devices that are asked at a time. */
 const AT_ONCE = 8;
 
@@ -70,6 +76,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   /** When each device's last check began, monotonic ms. */
   const checked = new Map<string, Millis>();
   const looked = new Set<string>();
+  const kept = new Map<string, KeptSessions>();
   /** Longest time that a device took to answer. */
   let slowest: Millis = 0;
   let timer: Cancel = () => {};
@@ -120,6 +127,20 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     checked.set(key, clock.now());
     await deps.catalog.metadata(device.agent); // warms the catalogue for the failover
     conclude(due, await look(due));
+  }
+
+  /** The session of the check is the first that is kept. A device that fails is spared further logins. */
+  async function getReady(due: Due, ahead: boolean): Promise<void> {
+    const { key, device } = due;
+    const sessions = ahead
+      ? keepSessions(deps.ports, device, deps.config().heartbeat.deadtime + KEPT_MS)
+      : undefined;
+    if (sessions !== undefined) {
+      kept.get(key)?.release();
+      kept.set(key, sessions);
+    }
+    if (clock.now() - (checked.get(key) ?? -Infinity) >= FRESH_MS) await check(due);
+    if (!failing.has(key)) await sessions?.open();
   }
 
   function conclude({ key, label, node }: Due, result: Look): void {
@@ -189,12 +210,11 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       timer();
       void checkAll(++run);
     },
-    checkNow(node) {
-      const now = clock.now();
-      for (const due of named(node))
-        if (now - (checked.get(due.key) ?? -Infinity) >= FRESH_MS) void check(due);
+    checkNow(node, ahead) {
+      for (const due of named(node)) void getReady(due, ahead);
     },
     checkOpen(node) {
+      for (const { key } of named(node)) kept.get(key)?.release();
       // Before the first round is over, that one comes to them.
       const isLeftOut = (key: string): boolean => complete && !looked.has(key);
       for (const due of named(node)) if (failing.has(due.key) || isLeftOut(due.key)) void check(due);
@@ -217,6 +237,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     stop() {
       run += 1;
       timer();
+      for (const sessions of kept.values()) sessions.release();
     },
   };
 }

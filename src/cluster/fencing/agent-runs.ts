@@ -79,7 +79,7 @@ export function fenceAgentRunsOf({ node, config, membership, clock }: FenceAgent
     ...{ self: self.id, config, clock, confirmed },
     agreement: () => membership().agreement,
     restarting: () => membership().state === 'restarting',
-    ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), log, catalog },
+    ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), confirmed, log, catalog },
     emit: (event) => events.emit(event),
     deadtime: () => config().heartbeat.deadtime,
   });

@@ -1,12 +1,21 @@
 /** Ports and answers of a fence agent, whether it is a program or built in. */
-import type { Clock, Commands, Log, Millis, ProcessId } from '#src/host/ports.ts';
+import type { Clock, Commands, Datagrams, Log, Millis, ProcessId, Random } from '#src/host/ports.ts';
 
-export interface AgentPorts {
+/** What it takes to run an agent that is a program. */
+export interface ProgramPorts {
   readonly commands: Commands;
   readonly clock: Clock;
   readonly log: Log;
   /** Told each agent's process group as soon as it runs, so that it can be noted on disk. */
   readonly agentStarted?: (process: ProcessId) => void;
+}
+
+export interface AgentPorts extends ProgramPorts {
+  /** For the built-in agent. */
+  readonly datagrams: Datagrams;
+  readonly random: Random;
+  /** Awaited by the built-in agent before each order leaves and before it tells a result; see StallCheck. */
+  readonly confirmed?: () => Promise<void> | undefined;
 }
 
 export type AgentFailure =

@@ -1,9 +1,9 @@
 /** Remembers the metadata of each fence agent, so that a failover need not ask. One catalog for the whole daemon. */
 
 import type { Millis } from '#src/host/ports.ts';
-import type { AgentPorts } from './answer.ts';
+import type { ProgramPorts } from './answer.ts';
 import { type AgentMetadata, parseMetadata } from './metadata.ts';
-import { callAgent } from './protocol.ts';
+import { askAgent } from './protocol.ts';
 
 export interface AgentCatalog {
   /**
@@ -26,7 +26,7 @@ interface Entry {
   readonly patientUntil: Millis;
 }
 
-export function createAgentCatalog(ports: AgentPorts): AgentCatalog {
+export function createAgentCatalog(ports: ProgramPorts): AgentCatalog {
   const { clock } = ports;
   const entries = new Map<string, Entry>();
 
@@ -64,7 +64,7 @@ export type AgentDescription =
 
 /** Runs the agent once. Never rejects; settles within `timeout` and what it takes to kill it. */
 export async function describeAgent(
-  ports: AgentPorts,
+  ports: ProgramPorts,
   agent: string,
   timeout: Millis = METADATA_TIMEOUT,
 ): Promise<AgentDescription> {
@@ -75,7 +75,7 @@ export async function describeAgent(
     attributes: {},
     timeout,
   };
-  const answer = await callAgent(ports, device, 'metadata', '');
+  const answer = await askAgent(ports, device, 'metadata', '');
   if (answer.kind === 'failed') {
     return { kind: answer.failure === 'missing' ? 'missing' : 'silent', reason: answer.reason };
   }
@@ -84,7 +84,7 @@ export async function describeAgent(
   return { kind: 'described', metadata };
 }
 
-async function ask(ports: AgentPorts, agent: string): Promise<AgentMetadata | undefined> {
+async function ask(ports: ProgramPorts, agent: string): Promise<AgentMetadata | undefined> {
   const description = await describeAgent(ports, agent, PATIENT_TIMEOUT);
   return description.kind === 'described' ? description.metadata : undefined;
 }

@@ -6,15 +6,17 @@ import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import type { Place, Problems } from '#src/config/problems.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { AgentPorts } from './answer.ts';
+import type { ProgramPorts } from './answer.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
+import { IPMI_AGENT } from './ipmi/call.ts';
+import { needsIpmitool } from './ipmi/settings.ts';
 import type { AgentMetadata } from './metadata.ts';
 import { installHint, neededPrograms } from './packages.ts';
 import { parameterNames } from './parameter-names.ts';
-import { callAgent } from './protocol.ts';
+import { askAgent } from './protocol.ts';
 
-export interface AgentCheckPorts extends AgentPorts {
+export interface AgentCheckPorts extends ProgramPorts {
   /** Whether a file exists on this host. */
   readonly exists: (path: string) => Promise<boolean>;
 }
@@ -117,6 +119,7 @@ async function checkPrograms(
 ): Promise<void> {
   const names = parameterNames(metadata);
   const { attributes, agent, name } = use.device;
+  if (agent === IPMI_AGENT && !needsIpmitool(attributes)) return;
   for (const { path, package: packageName } of neededPrograms(metadata, (parameter) =>
     givenValue(attributes, names, parameter),
   )) {
@@ -147,7 +150,7 @@ async function validateAll(
   const validated = new Map<string, Validation>();
   await each([...once], async ([key, use]) => {
     const device = { ...use.device, timeout: VALIDATE_TIMEOUT };
-    const answer = await callAgent(ports, device, 'validate-all', use.node);
+    const answer = await askAgent(ports, device, 'validate-all', use.node);
     if (answer.kind !== 'failed') validated.set(key, { kind: 'taken' });
     else if (answer.failure !== 'missing') validated.set(key, { kind: 'refused', reason: answer.reason });
   });

@@ -2,7 +2,10 @@
 import type { FenceDevice } from '#src/config/model.ts';
 import { withPresentNames } from './former-names.ts';
 
-export type AgentAction = 'off' | 'on' | 'status' | 'monitor' | 'reboot' | 'metadata' | 'validate-all';
+/** Actions that an agent answers without its device. */
+export type AgentQuestion = 'metadata' | 'validate-all';
+
+export type AgentAction = 'off' | 'on' | 'status' | 'monitor' | 'reboot' | AgentQuestion;
 
 export type AgentInput =
   | { readonly kind: 'input'; readonly text: string }

@@ -1,6 +1,6 @@
 /** Values as an agent gets them that reads its standard input by the library of fence-agents. */
 import { programOf } from '#src/config/fencing/idle-agents.ts';
-import { IPMI_AGENT } from '#src/fencing/agents/ipmi/call-ipmi.ts';
+import { IPMI_AGENT } from '#src/fencing/agents/ipmi/call.ts';
 
 /** Whether an agent reads by that library: all but the built-in one, and an administrator's own program. */
 export function readsByLibrary(agent: string): boolean {

@@ -3,15 +3,47 @@
  * input, the answer in the exit code. Passwords go over standard input only: never in argv, environment or log.
  */
 import type { FenceDevice } from '#src/config/model.ts';
-import { callIpmi, IPMI_AGENT } from '#src/fencing/agents/ipmi/call-ipmi.ts';
+import { IPMI_AGENT } from '#src/fencing/agents/ipmi/call.ts';
+import { askIpmi, callIpmi } from '#src/fencing/agents/ipmi/call-ipmi.ts';
 import type { CommandOutcome, Log, Millis } from '#src/host/ports.ts';
-import { AGENT_PATH, type AgentAnswer, type AgentFailure, type AgentPorts } from './answer.ts';
-import { type AgentAction, agentInput } from './input.ts';
+import {
+  AGENT_PATH,
+  type AgentAnswer,
+  type AgentFailure,
+  type AgentPorts,
+  type ProgramPorts,
+} from './answer.ts';
+import { type AgentAction, type AgentQuestion, agentInput } from './input.ts';
 import { lastOutput, meaningfulLines } from './messages.ts';
 
 /** Never rejects. Settles within the device's timeout and the seconds it takes to kill the process group. */
-export async function callAgent(
+export function callAgent(
   ports: AgentPorts,
+  device: FenceDevice,
+  action: AgentAction,
+  nodeName: string,
+  cancel?: AbortSignal,
+): Promise<AgentAnswer> {
+  if (device.agent !== IPMI_AGENT) return runProgram(ports, device, action, nodeName, cancel);
+  return callIpmi(ports, device, action, cancel).then((answer) => {
+    note(ports.log, device, action, nodeName, answer);
+    return answer;
+  });
+}
+
+/** As `callAgent`, for what needs no device. */
+export function askAgent(
+  ports: ProgramPorts,
+  device: FenceDevice,
+  question: AgentQuestion,
+  nodeName: string,
+): Promise<AgentAnswer> {
+  if (device.agent === IPMI_AGENT) return Promise.resolve(askIpmi(device, question));
+  return runProgram(ports, device, question, nodeName);
+}
+
+async function runProgram(
+  ports: ProgramPorts,
   device: FenceDevice,
   action: AgentAction,
   nodeName: string,
@@ -28,11 +60,6 @@ export async function callAgent(
 
   if (device.agent.includes('/') && !device.agent.startsWith('/')) {
     return fail('missing', `agent ${device.agent}: give a program name or an absolute path`);
-  }
-  if (device.agent === IPMI_AGENT) {
-    const answer = await callIpmi(ports, device, action, cancel);
-    note(ports.log, device, action, nodeName, answer);
-    return answer;
   }
   const input = agentInput(device, action, nodeName);
   if (input.kind === 'unfit') return fail('refused', input.reason);

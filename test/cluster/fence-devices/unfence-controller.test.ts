@@ -7,6 +7,7 @@ import {
 import type { UnfenceNote } from '#src/cluster/fence-devices/unfence-note.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
+import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
 import { type HandClock, handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
@@ -59,6 +60,7 @@ function stage(note?: UnfenceNote): Stage {
     devices: () => self.devices,
     mayRun: () => self.quorate,
     ports: {
+      ...UNUSED_BY_PROGRAMS,
       ...{ clock, log: SILENT, catalog: { metadata: () => Promise.resolve(undefined) } },
       commands: { run } as unknown as Parameters<typeof createUnfenceController>[0]['ports']['commands'],
     },

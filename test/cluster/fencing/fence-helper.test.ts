@@ -10,6 +10,7 @@ import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Request } from '#src/wire/frames.ts';
+import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
@@ -54,7 +55,7 @@ function bed(given: { readonly ledger?: Ledger; readonly version?: number; reado
     agreement: () => agreement,
     confirmed: () => undefined,
     restarting: () => false,
-    ports: { ...ports, catalog: createAgentCatalog(ports) },
+    ports: { ...ports, ...UNUSED_BY_PROGRAMS, catalog: createAgentCatalog(ports) },
     emit: () => {},
     deadtime: () => 10_000,
     clock,

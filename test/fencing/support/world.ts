@@ -4,7 +4,9 @@ import type { FenceJob, FenceProgress, FenceRequest } from '#src/fencing/fence-t
 import { type FencerPorts, startFence } from '#src/fencing/fencer.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Log, LogFields, Millis } from '#src/host/ports.ts';
+import { createDatagrams } from '#src/host/datagrams.ts';
+import type { Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
 
 export interface ReadableLog extends Log {
   readonly lines: readonly string[];
@@ -46,8 +48,23 @@ export function request(over: Partial<FenceRequest>): FenceRequest {
 }
 
 export function realPorts(): FencerPorts & { readonly log: ReadableLog } {
-  return { commands: createCommands(), clock: createClock(), log: readableLog() };
+  return {
+    commands: createCommands(),
+    clock: createClock(),
+    datagrams: createDatagrams(),
+    random: createRandom(),
+    log: readableLog(),
+  };
 }
+
+/** A host on which no program is installed. */
+export const NO_PROGRAMS: Commands = {
+  ...createCommands(),
+  run: () => Promise.resolve({ kind: 'not-started', reason: 'no such file' }),
+};
+
+/** Ports of the built-in agent, for tests whose agents are all programs. */
+export const UNUSED_BY_PROGRAMS = { datagrams: createDatagrams(), random: createRandom() };
 
 type ProgressOf<T extends FenceProgress['type']> = Extract<FenceProgress, { type: T }>;
 

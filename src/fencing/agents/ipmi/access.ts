@@ -5,7 +5,7 @@ import { asLibraryReads, readsByLibrary } from '#src/fencing/agents/library-valu
 import type { Millis } from '#src/host/ports.ts';
 import { login } from './ipmitool-call.ts';
 import { passwordOf } from './password.ts';
-import { type IpmiSettings, readSettings, SUITES } from './settings.ts';
+import { fitsEnvironment, type IpmiSettings, readSettings, SUITES } from './settings.ts';
 
 /** Login to a BMC, as cluster.xml gives it to the agent. */
 export interface IpmiAccess {
@@ -39,7 +39,7 @@ export async function ipmiAccess(ports: AgentPorts, device: FenceDevice): Promis
   const lanplus = OLD_BY_DEFAULT.has(programOf(device)) ? '0' : '1';
   const attributes = asAgentReads(device);
   const settings = readSettings({ lanplus, ...attributes });
-  if (settings.kind === 'unfit') return undefined;
+  if (settings.kind === 'unfit' || !fitsEnvironment(settings.kg)) return undefined;
   const password = await passwordOf(ports, settings, attributes, LONGEST_CALL, undefined);
   if (password.kind !== 'password') return undefined;
   const suites = settings.suite === undefined ? SUITES : [settings.suite];

@@ -1,13 +1,8 @@
 /** Builds the calls of ipmitool: one session each, secrets in the environment, no question that nobody would answer. */
+import type { Listening } from './listening.ts';
 import type { IpmiSettings } from './settings.ts';
 
 export type IpmiOrder = 'status' | 'on' | 'off' | 'cycle';
-
-/** How long ipmitool waits for each answer: `seconds`, and a second more for each of the further `tries`. */
-export interface Listening {
-  readonly seconds: number;
-  readonly tries: number;
-}
 
 export interface IpmitoolCall {
   readonly args: readonly string[];

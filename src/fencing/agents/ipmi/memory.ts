@@ -1,7 +1,7 @@
 /** Remembers, per daemon, how each BMC is reached fastest and which ones need more patience. */
 
-import type { Commands, Millis } from '#src/host/ports.ts';
-import type { IpmiSettings } from './settings.ts';
+import type { Datagrams, Millis } from '#src/host/ports.ts';
+import { type IpmiSettings, SUITES } from './settings.ts';
 
 export interface Learned {
   /** The cipher suite that opened a session. */
@@ -15,16 +15,42 @@ export interface Learned {
   slow: boolean;
   /** This host's ipmitool has no shell to give two commands to. */
   noShell: boolean;
+  /** Protocol of the last session that Picket has opened itself. */
+  spoken: IpmiSettings['protocol'] | undefined;
+  /** Picket could not log in itself, and ipmitool could. */
+  foreign: boolean;
 }
 
-/** Memory of each daemon, by its Commands: two daemons in one process (tests, the simulator) share nothing. */
-const learned = new WeakMap<Commands, Map<string, Learned>>();
+/** A store for each daemon, by its Datagrams: two daemons in one process (tests, the simulator) share nothing. */
+export function perDaemon<T>(fresh: () => T): (datagrams: Datagrams, key: string) => T {
+  const stores = new WeakMap<Datagrams, Map<string, T>>();
+  return (datagrams, key) => {
+    const all = stores.get(datagrams) ?? new Map<string, T>();
+    stores.set(datagrams, all);
+    const one = all.get(key) ?? fresh();
+    all.set(key, one);
+    return one;
+  };
+}
 
-export function recall(commands: Commands, { host, port, protocol, user }: IpmiSettings): Learned {
-  const all = learned.get(commands) ?? new Map<string, Learned>();
-  learned.set(commands, all);
-  const key = JSON.stringify([host, port, protocol, user]);
-  const one = all.get(key) ?? { suite: undefined, silentAt: {}, slow: false, noShell: false };
-  all.set(key, one);
-  return one;
+const learned = perDaemon(
+  (): Learned => ({
+    suite: undefined,
+    silentAt: {},
+    slow: false,
+    noShell: false,
+    spoken: undefined,
+    foreign: false,
+  }),
+);
+
+export function recall(datagrams: Datagrams, { host, port, protocol, user }: IpmiSettings): Learned {
+  return learned(datagrams, JSON.stringify([host, port, protocol, user]));
+}
+
+/** Cipher suites to try: the configured one and no other; else the one that worked before, the others after it. */
+export function suitesFor({ suite, protocol }: IpmiSettings, known: Learned): readonly string[] {
+  if (suite !== undefined) return [suite];
+  if (protocol === 'lan') return SUITES.slice(0, 1); // IPMI 1.5 has none
+  return known.suite === undefined ? SUITES : [known.suite, ...SUITES.filter((one) => one !== known.suite)];
 }

@@ -26,7 +26,7 @@ const PARAMETERS: readonly Parameter[] = [
     name: 'lanplus',
     type: 'boolean',
     fallback: '1',
-    text: 'IPMI 2.0; 0 is for BMCs that only know IPMI 1.5',
+    text: 'IPMI 2.0; 0 is IPMI 1.5, which without this attribute is spoken to BMCs that know no other',
   },
   {
     name: 'cipher',
@@ -58,7 +58,7 @@ const PARAMETERS: readonly Parameter[] = [
     name: 'ipmitool_path',
     type: 'string',
     fallback: '/usr/bin/ipmitool',
-    text: 'Absolute path of ipmitool',
+    text: 'Absolute path of ipmitool; when it is given, every call goes through that program',
   },
   ...ignored('method', 'power is always turned off, proven off, and turned on'),
   ...ignored('power_wait', 'the power is read instead'),
@@ -93,7 +93,7 @@ function parameter(one: Parameter): readonly string[] {
 }
 
 export const IPMI_METADATA = `<?xml version="1.0" ?>
-<resource-agent name="fence_ipmi" shortdesc="Switches power through a BMC with IPMI; built into Picket, on ipmitool">
+<resource-agent name="fence_ipmi" shortdesc="Switches power through a BMC with IPMI; built into Picket">
 <longdesc>Turns a host off and on through its management controller (iDRAC, iLO, IMM, BMC) with IPMI over LAN.</longdesc>
 <parameters>
 ${PARAMETERS.flatMap(parameter).join('\n')}

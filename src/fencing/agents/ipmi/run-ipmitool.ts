@@ -1,30 +1,16 @@
 /** Runs ipmitool once for fence_ipmi, within what is left of the device's timeout. */
-import { AGENT_PATH, type AgentPorts } from '#src/fencing/agents/answer.ts';
+import { AGENT_PATH } from '#src/fencing/agents/answer.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import { type Failed, failed } from './answer.ts';
-import { type IpmiOrder, ipmitoolCall, type Listening } from './ipmitool-call.ts';
-import type { Learned } from './memory.ts';
-import { silence, stalled } from './messages.ts';
-import { openedBefore, readSession, type Said, type Session } from './session.ts';
+import { CALLED_OFF, type Call, type Run } from './call.ts';
+import { type IpmiOrder, ipmitoolCall } from './ipmitool-call.ts';
+import type { Listening } from './listening.ts';
+import { refusal, silence, stalled } from './messages.ts';
+import { openedBefore, readSession } from './session.ts';
 import type { IpmiSettings } from './settings.ts';
 
 /** Message of an ipmitool without readline, which has no shell. */
 const NO_SHELL = /shell is disabled/i;
-
-export interface Call {
-  readonly ports: AgentPorts;
-  readonly settings: IpmiSettings;
-  readonly password: string;
-  /** Secrets that must not be shown, by names that mark them as such. */
-  readonly secrets: Readonly<Record<string, string>>;
-  readonly learned: Learned;
-  readonly order: IpmiOrder;
-  /** Milliseconds that are left of the device's timeout. */
-  readonly left: () => Millis;
-  readonly cancel: AbortSignal | undefined;
-}
-
-export type Run = { readonly kind: 'ran'; readonly said: Said; readonly session: Session } | Failed;
 
 export async function runIpmitool(
   call: Call,
@@ -32,7 +18,10 @@ export async function runIpmitool(
   listening: Listening,
   order: IpmiOrder,
 ): Promise<Run> {
-  const { ports, settings, password, learned, left, cancel } = call;
+  const { ports, settings, learned, left, cancel } = call;
+  const given = await call.password();
+  if (given.kind === 'failed') return given;
+  const password = given.text;
   const { args, env, input } = ipmitoolCall(settings, password, suite, listening, order, !learned.noShell);
   const timeout = left();
   const outcome = await ports.commands.run(
@@ -51,7 +40,12 @@ export async function runIpmitool(
     learned.noShell = true;
     return runIpmitool(call, suite, listening, order);
   }
-  return { kind: 'ran', said: outcome, session: readSession(outcome, order) };
+  const secrets = { ...call.device.attributes, password, kg_secret: settings.kg ?? '' };
+  return {
+    kind: 'ran',
+    session: readSession(outcome, order),
+    refusal: refusal(outcome.stderr, settings, secrets),
+  };
 }
 
 function notEnded(
@@ -71,7 +65,7 @@ function notEnded(
         openedBefore(outcome.stderr) ? stalled(settings, timeout) : silence(settings, timeout),
       );
     case 'cancelled':
-      return failed('cancelled', 'called off');
+      return CALLED_OFF;
     case 'signalled':
       return failed('signal', `${settings.program} was killed by ${outcome.signal}`);
   }

@@ -11,7 +11,7 @@ export interface Said {
   readonly stderr: string;
 }
 
-/** Why ipmitool got nowhere. The first five say that no session was opened, so no order was given. */
+/** Why a call got nowhere. The first five say that no session was opened, so no order was given. */
 export type Hindrance =
   /** The BMC gave no answer. */
   | 'silent'
@@ -19,7 +19,7 @@ export type Hindrance =
   | 'suite'
   /** The BMC answers, but not to the opening of a session: some do so when they do not know the suite or the user. */
   | 'no-session'
-  /** The BMC said nothing of IPMI 2.0, or it came back just before ipmitool asked again without it. */
+  /** The BMC said nothing of IPMI 2.0, or it came back just before it was asked again without it. */
   | 'only-old'
   /** Any other refusal of a session, or a mistake before one. */
   | 'refused'

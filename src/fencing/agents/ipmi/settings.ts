@@ -1,11 +1,16 @@
 /** Reads the settings of a BMC for the built-in fence_ipmi, by the old and new names of fence_ipmilan's attributes. */
+import { canonicalIp } from '#src/config/address.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface IpmiSettings {
   readonly host: string;
+  /** `host` as the kernel writes it; undefined for a name. */
+  readonly address: string | undefined;
   readonly port: number;
   /** IPMI 2.0 (RMCP+), or the old protocol of IPMI 1.5. */
   readonly protocol: 'lanplus' | 'lan';
+  /** Whether IPMI 1.5 will do for a BMC that knows no other: nothing in the attributes asks for IPMI 2.0. */
+  readonly mayFallBack: boolean;
   /** '' is the BMC's anonymous user. */
   readonly user: string;
   readonly password: string;
@@ -24,6 +29,8 @@ export interface IpmiSettings {
   /** Half the silence after which the BMC counts as not there. */
   readonly patience: Millis;
   readonly program: string;
+  /** What in the attributes only ipmitool can do; undefined where Picket speaks to the BMC itself. */
+  readonly ipmitoolFor: string | undefined;
 }
 
 export type IpmiReading =
@@ -53,6 +60,12 @@ export function readSettings(attributes: Readonly<Record<string, string>>): Ipmi
   }
 }
 
+/** Whether a device with these attributes goes through ipmitool, whatever its BMC is like. */
+export function needsIpmitool(attributes: Readonly<Record<string, string>>): boolean {
+  const reading = readSettings(attributes);
+  return reading.kind === 'settings' && reading.ipmitoolFor !== undefined;
+}
+
 function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
   /** Value given under one of these names; the last counts, as with fence-agents. */
   const given = (...names: readonly string[]): string | undefined =>
@@ -61,8 +74,11 @@ function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
   const host = text('ip', 'ipaddr');
   if (host === undefined) throw new Unfit('fence_ipmi needs ip="...", the address of the BMC');
   const lanplus = flag('lanplus', text('lanplus'), true);
-  return {
+  const address = canonicalIp(host);
+  const read = {
     host,
+    // Sockets of IPv6 take no address of IPv4 in disguise.
+    address: address?.startsWith('::ffff:') === true ? undefined : address,
     port: whole('ipport', text('ipport', 'udpport'), IPMI_PORT, 65_535),
     protocol: lanplus ? 'lanplus' : 'lan',
     user: given('username', 'login') ?? '',
@@ -75,7 +91,28 @@ function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
     target: text('target'),
     patience: whole('ipmitool_timeout', text('ipmitool_timeout'), 1, 60) * 1_000,
     program: program(text('ipmitool_path')),
-  };
+  } as const;
+  const ipmitoolFor = text('ipmitool_path') === undefined ? beyondOwnClient(read) : 'ipmitool_path';
+  if (ipmitoolFor !== undefined && !fitsEnvironment(read.kg)) {
+    const why = `ipmitool, which is needed for ${ipmitoolFor}, only takes it on its command line, where every user sees it`;
+    throw new Unfit(
+      `hexadecimal_kg holds bytes that are no printable characters: ${why}; set another key in the BMC`,
+    );
+  }
+  const mayFallBack = [text('lanplus'), read.suite, read.kg].every((one) => one === undefined);
+  return { ...read, mayFallBack, ipmitoolFor };
+}
+
+function beyondOwnClient(read: Omit<IpmiSettings, 'mayFallBack' | 'ipmitoolFor'>): string | undefined {
+  if (read.address === undefined) return 'a name in place of an address';
+  if (read.target !== undefined) return 'target';
+  if (read.protocol === 'lan') return read.auth === 'MD2' ? 'auth="md2"' : undefined;
+  return read.suite === undefined || SUITES.includes(read.suite) ? undefined : `cipher suite ${read.suite}`;
+}
+
+/** Whether ipmitool can be given the key: from its environment it takes text only. */
+export function fitsEnvironment(kg: string | undefined): boolean {
+  return /^[ -~]*$/.test(kg ?? '');
 }
 
 function flag(name: string, value: string | undefined, fallback: boolean): boolean {
@@ -111,10 +148,7 @@ function suite(value: string | undefined): string | undefined {
   return String(Number(value));
 }
 
-/**
- * ipmitool takes the key as text from its environment, as bytes only on its command line, where every user can read it.
- * The BMC pads it with zeros to 20 bytes, so zeros at the end mean nothing.
- */
+/** The key, a character for each byte. The BMC pads it with zeros to 20 bytes, so zeros at the end mean nothing. */
 function key(hex: string | undefined): string | undefined {
   if (hex === undefined) return undefined;
   const digits = hex.replace(/^0x/i, '');
@@ -123,12 +157,6 @@ function key(hex: string | undefined): string | undefined {
   const padded = (digits.match(/../g) ?? []).map((pair) => Number.parseInt(pair, 16));
   const bytes = padded.slice(0, padded.findLastIndex((byte) => byte !== 0) + 1);
   if (bytes.length > KG_BYTES) throw new Unfit(`hexadecimal_kg is longer than ${KG_BYTES} bytes`);
-  if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) {
-    const why = 'it can only be given to ipmitool on its command line, where every user sees it';
-    throw new Unfit(
-      `hexadecimal_kg holds bytes that are no printable characters: ${why}; set another key in the BMC`,
-    );
-  }
   return bytes.length === 0 ? undefined : String.fromCharCode(...bytes);
 }
 

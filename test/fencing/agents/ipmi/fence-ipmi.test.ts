@@ -1,14 +1,12 @@
-/** The built-in fence_ipmi with the real ipmitool against a BMC's real conversation on loopback. */
+/** The built-in fence_ipmi against OpenIPMI's ipmi_sim on loopback. */
 import { createSocket, type Socket } from 'node:dgram';
-import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { checkDevice } from '#src/fencing/agents/device-check.ts';
 import { callAgent } from '#src/fencing/agents/protocol.ts';
-import type { ProcessId } from '#src/host/ports.ts';
 import { agentFolder } from '#test/fencing/support/agents.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
-import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
+import { method, NO_PROGRAMS, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
 // Real processes: a busy machine may take its time.
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 30_000 });
@@ -70,6 +68,18 @@ test('status, monitor and on do what they say, and status changes nothing', asyn
   expect(await bmc.orders()).toEqual(['power 0', 'power 1']);
 });
 
+test.each([
+  ['IPMI 2.0', {}],
+  ['IPMI 2.0 as operator', { privlvl: 'operator', cipher: '3' }],
+  ['IPMI 1.5 with MD5', { lanplus: '0' }],
+  ['IPMI 1.5 with a plain password', { lanplus: '0', auth: 'password' }],
+  ['IPMI 1.5 without authentication', { lanplus: '0', auth: 'none' }],
+])('%s needs no program', async (_, attributes) => {
+  const ports = { ...realPorts(), commands: NO_PROGRAMS };
+  expect(await callAgent(ports, bmc.ipmi(attributes), 'off', 'node2')).toMatchObject({ readOff: true });
+  expect(await bmc.orders()).toEqual(['power 0']);
+});
+
 test('the old names, IPMI 1.5 and a password_script work, too', async () => {
   const agents = await agentFolder();
   try {
@@ -103,14 +113,22 @@ test.each([
     'refuses the password of user "admin"',
   ],
   ['an unknown user with IPMI 1.5', { lanplus: '0', username: 'nobody' }, 'does not know the user "nobody"'],
-])('%s is told apart, and nothing is switched', async (_, attributes, expected) => {
-  const ports = realPorts();
-  const answer = await callAgent(ports, bmc.ipmi(attributes), 'off', 'node2');
-  expect(answer).toMatchObject({ kind: 'failed', failure: 'refused' });
-  expect(answer).toMatchObject({ reason: expect.stringContaining(`the BMC 127.0.0.1 ${expected}`) });
-  expect(await bmc.orders()).toEqual([]);
-  expect(JSON.stringify(answer) + ports.log.lines.join('\n')).not.toContain('wr0ng');
-});
+])(
+  '%s is told apart in the same words as through ipmitool, and nothing is switched',
+  async (_, attributes, expected) => {
+    const ports = realPorts();
+    const answer = await callAgent({ ...ports, commands: NO_PROGRAMS }, bmc.ipmi(attributes), 'off', 'node2');
+    const throughIpmitool = bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' });
+    expect(await callAgent(realPorts(), throughIpmitool, 'off', 'node2')).toEqual({
+      ...answer,
+      ms: expect.any(Number),
+    });
+    expect(answer).toMatchObject({ kind: 'failed', failure: 'refused' });
+    expect(answer).toMatchObject({ reason: expect.stringContaining(`the BMC 127.0.0.1 ${expected}`) });
+    expect(await bmc.orders()).toEqual([]);
+    expect(JSON.stringify(answer) + ports.log.lines.join('\n')).not.toContain('wr0ng');
+  },
+);
 
 test('a user who may not switch the power can look at it, and is named when it has to be switched', async () => {
   const onlooker = bmc.ipmi({ username: BMC_ONLOOKER, password: BMC_ONLOOKER, privlvl: 'user' });
@@ -143,17 +161,8 @@ test('a BMC that never answers is silent, quickly at first; asked again at once 
     failure: 'silent',
     reason: `no answer from 127.0.0.1 (UDP ${port}) within ${within}: wrong address, IPMI over LAN switched off, no cable, or the BMC has no power`,
   });
-  const argv: string[] = [];
-  const watched = {
-    ...ports,
-    agentStarted: ({ pid }: ProcessId) => {
-      argv.push(readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
-    },
-  };
-  expect(await callAgent(watched, bmc.ipmi({ ipport: port }), 'off', 'node2')).toMatchObject(silent('2 s'));
-  expect(heard()).toBe(2);
-  expect(argv.join()).toContain('ipmitool\0-I\0lanplus');
-  expect(argv.join()).not.toContain(BMC_PASSWORD);
+  expect(await callAgent(ports, bmc.ipmi({ ipport: port }), 'off', 'node2')).toMatchObject(silent('2 s'));
+  expect(heard()).toBeGreaterThan(2);
   expect(await callAgent(ports, bmc.ipmi({ ipport: port }), 'off', 'node2')).toMatchObject(silent('18 s'));
   expect(await callAgent(ports, bmc.ipmi({ ipport: port }), 'off', 'node2')).toMatchObject(silent('2 s'));
   socket.close();
@@ -244,5 +253,8 @@ test('what it knows is known without running anything, and a check of the device
     ok: true,
     power: 'on',
   });
+  expect(ran).toEqual([]);
+  const named = bmc.ipmi({ ip: 'localhost' });
+  expect(await checkDevice(watched, named, 'node2')).toMatchObject({ ok: true, power: 'on' });
   expect(new Set(ran)).toEqual(new Set(['/usr/bin/ipmitool']));
 });

@@ -15,7 +15,10 @@ test('the address is all that has to be said', () => {
   expect(good({ ip: '10.0.0.5' })).toEqual({
     kind: 'settings',
     host: '10.0.0.5',
+    address: '10.0.0.5',
     port: 623,
+    mayFallBack: true,
+    ipmitoolFor: undefined,
     protocol: 'lanplus',
     user: '',
     password: '',
@@ -76,7 +79,11 @@ test.each<[string, Readonly<Record<string, string>>, RegExp]>([
   ['an empty word where one is needed', { auth: 'sha' }, /auth must be one of/],
   ['a flag that is none', { lanplus: 'maybe' }, /lanplus must be 1 or 0/],
   ['a key that is not hexadecimal', { hexadecimal_kg: 'abc' }, /even number of hexadecimal digits/],
-  ['a key that only a command line could carry', { hexadecimal_kg: 'ff00' }, /no printable characters/],
+  [
+    'a key that only a command line could carry',
+    { hexadecimal_kg: 'ff00', cipher: '8' },
+    /no printable characters/,
+  ],
   ['a key that is too long', { hexadecimal_kg: '61'.repeat(21) }, /longer than 20 bytes/],
   ['a program that PATH would choose', { ipmitool_path: 'ipmitool' }, /absolute path/],
 ])('%s is refused with the name of its attribute', (_, attributes, expected) => {
@@ -84,5 +91,5 @@ test.each<[string, Readonly<Record<string, string>>, RegExp]>([
 });
 
 test('a refused key is not shown', () => {
-  expect(reason({ hexadecimal_kg: 'fe1234567890' })).not.toContain('1234567890');
+  expect(reason({ hexadecimal_kg: 'fe1234567890', cipher: '8' })).not.toContain('1234567890');
 });

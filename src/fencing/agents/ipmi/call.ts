@@ -1,0 +1,64 @@
+/** One call of fence_ipmi: what it knows of its BMC, and how long it may take. */
+import type { FenceDevice } from '#src/config/model.ts';
+import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type Failed, failed } from './answer.ts';
+import { type Keeper, keeperOf } from './keeper.ts';
+import { type Learned, recall } from './memory.ts';
+import { passwordOf } from './password.ts';
+import type { Session } from './session.ts';
+import { type IpmiSettings, readSettings } from './settings.ts';
+
+export const IPMI_AGENT = 'fence_ipmi';
+
+export interface Call {
+  readonly ports: AgentPorts;
+  readonly device: FenceDevice;
+  readonly settings: IpmiSettings;
+  /** Runs password_script once at most; over a kept session it is not needed. */
+  readonly password: () => ReturnType<typeof passwordOf>;
+  readonly learned: Learned;
+  readonly keeper: Keeper;
+  /** Milliseconds that are left of the device's timeout. */
+  readonly left: () => Millis;
+  readonly cancel: AbortSignal | undefined;
+  /** Aborted when the call is cancelled or its time is over. */
+  readonly stop: AbortSignal;
+}
+
+/** End of one session, or of the attempt at one. `refusal` is for an administrator, where the BMC has refused. */
+export type Run = { readonly kind: 'ran'; readonly session: Session; readonly refusal: string } | Failed;
+
+export const CALLED_OFF = failed('cancelled', 'called off');
+
+export async function withCall<T>(
+  ports: AgentPorts,
+  device: FenceDevice,
+  cancel: AbortSignal | undefined,
+  work: (call: Call) => Promise<T>,
+): Promise<T | Failed> {
+  const { clock, datagrams } = ports;
+  const settings = readSettings(device.attributes);
+  if (settings.kind === 'unfit') return failed('refused', settings.reason);
+  const until = clock.now() + device.timeout;
+  const left = (): Millis => Math.max(0, until - clock.now());
+  const late = new AbortController();
+  const disarm = clock.after(device.timeout, () => late.abort());
+  let password: ReturnType<Call['password']> | undefined;
+  try {
+    return await work({
+      ...{ ports, device, settings, left, cancel },
+      password: () => (password ??= passwordOf(ports, settings, device.attributes, left(), cancel)),
+      learned: recall(datagrams, settings),
+      keeper: keeperOf(datagrams, settings),
+      stop: cancel === undefined ? late.signal : AbortSignal.any([cancel, late.signal]),
+    });
+  } finally {
+    disarm();
+  }
+}
+
+/** Whether the call goes through ipmitool from the start. */
+export function usesIpmitool({ settings, learned }: Pick<Call, 'settings' | 'learned'>): boolean {
+  return settings.ipmitoolFor !== undefined || learned.foreign;
+}

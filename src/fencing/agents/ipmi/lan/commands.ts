@@ -1,0 +1,61 @@
+/** The IPMI commands that Picket gives, and what their responses mean (IPMI 2.0, chapters 22, 27 and 28). Pure. */
+import type { Millis } from '#src/host/ports.ts';
+import { type Request, type Response, uint32 } from './message.ts';
+
+const CHASSIS = 0x00;
+export const APP = 0x06;
+
+/** Levels of privilege by their names; the position is the level. */
+export const LEVELS: readonly string[] = ['', 'CALLBACK', 'USER', 'OPERATOR', 'ADMINISTRATOR', 'OEM'];
+/** Level at which a session begins. */
+export const USER_LEVEL = 2;
+/** Channel number for "the one on which this request comes". */
+export const THIS_CHANNEL = 0x0e;
+/** Completion code of a command that needs a higher privilege. */
+export const INSUFFICIENT_PRIVILEGE = 0xd4;
+
+export const GET_CHASSIS_STATUS: Request = { netFn: CHASSIS, command: 0x01, data: [] };
+export const GET_WATCHDOG_TIMER: Request = { netFn: APP, command: 0x25, data: [] };
+
+const CONTROLS = { off: 0, on: 1, cycle: 2 } as const;
+
+export function chassisControl(order: keyof typeof CONTROLS): Request {
+  return { netFn: CHASSIS, command: 0x02, data: [CONTROLS[order]] };
+}
+
+export function setSessionPrivilege(level: number): Request {
+  return { netFn: APP, command: 0x3b, data: [level] };
+}
+
+export function closeSession(id: number): Request {
+  return { netFn: APP, command: 0x3c, data: [...uint32(id)] };
+}
+
+/** Whether the power is on; undefined for an error, and for a response that lacks any of its three bytes. */
+export function readPowerState({ code, data }: Response): boolean | undefined {
+  return code === 0 && data.length >= 3 ? (data.readUInt8(0) & 1) === 1 : undefined;
+}
+
+export interface WatchdogTimer {
+  readonly running: boolean;
+  /** Who set it: 1 and 2 the firmware, 3 the boot loader, 4 the operating system, 5 the vendor. */
+  readonly use: number;
+  /** What follows when it runs out: 0 nothing, 1 reset, 2 power off, 3 power cycle. */
+  readonly action: number;
+  readonly initialMs: Millis;
+  /** In steps of 100 ms at best; some BMCs count whole seconds. */
+  readonly remainingMs: Millis;
+}
+
+const COUNT: Millis = 100;
+
+export function readWatchdogTimer({ code, data }: Response): WatchdogTimer | undefined {
+  if (code !== 0 || data.length < 8) return undefined;
+  return {
+    running: (data.readUInt8(0) & 0x40) !== 0,
+    use: data.readUInt8(0) & 0x07,
+    action: data.readUInt8(1) & 0x07,
+    initialMs: data.readUInt16LE(4) * COUNT,
+    remainingMs: data.readUInt16LE(6) * COUNT,
+  };
+}

@@ -1,0 +1,86 @@
+/** Opens a session of IPMI 1.5: Get Session Challenge and Activate Session (IPMI 2.0, 22.16, 22.17). */
+import type { Refusal } from '../messages.ts';
+import { startSession } from './bmc-session.ts';
+import { APP } from './commands.ts';
+import {
+  foreign,
+  type Login,
+  type NotOpened,
+  type Opened,
+  randomNumber,
+  refused,
+  unanswered,
+} from './login-result.ts';
+import {
+  decodeResponse,
+  encodeRequest,
+  hex,
+  padded,
+  type Request,
+  type Response,
+  uint32,
+} from './message.ts';
+import { type Framing, framingV15, PASSWORD_BYTES, SESSIONLESS } from './rmcp.ts';
+
+export const USER_BYTES = 16;
+const CHALLENGE_BYTES = 16;
+
+/** Completion codes of the two commands. */
+const NO_CHALLENGE: Readonly<Record<number, Refusal>> = { 129: 'user', 130: 'user' };
+const NOT_ACTIVATED: Readonly<Record<number, Refusal>> = {
+  129: 'full',
+  130: 'full',
+  131: 'full',
+  134: 'role',
+};
+
+export async function loginV15(login: Login, authType: number): Promise<Opened | NotOpened> {
+  const { link, random, user, password, level, wait } = login;
+  if (password.length > PASSWORD_BYTES)
+    return foreign(`takes no password of more than ${PASSWORD_BYTES} bytes with IPMI 1.5`);
+  /** `framings`: those in which the response may come. */
+  const ask = (request: Request, own: Framing, framings: (packet: Buffer) => readonly Framing[]) =>
+    link.ask(
+      () => link.send(own.wrap({ sequence: 0, message: encodeRequest(request, 0) })),
+      (packet): Response | undefined => {
+        const heard = framings(packet).flatMap((framing) => framing.unwrap(packet) ?? [])[0];
+        return heard && decodeResponse(heard.message, request, 0);
+      },
+      wait,
+    );
+
+  const named = { netFn: APP, command: 0x39, data: [authType, ...padded(user, USER_BYTES)] };
+  const challenge = await ask(named, SESSIONLESS, () => [SESSIONLESS]);
+  if (challenge === undefined) return unanswered(link);
+  if (challenge.code !== 0 || challenge.data.length < 4 + CHALLENGE_BYTES)
+    return notOpened(NO_CHALLENGE, challenge);
+
+  // The BMC counts its datagrams from this number on, which is what tells them from those of a recorded session.
+  const firstHeard = randomNumber(random);
+  const data = [authType, level, ...challenge.data.subarray(4, 4 + CHALLENGE_BYTES), ...uint32(firstHeard)];
+  const temporary = framingV15(authType, challenge.data.readUInt32LE(0), password);
+  // Some BMCs answer under the temporary id, some under the final one.
+  const activated = await ask({ netFn: APP, command: 0x3a, data }, temporary, (packet) =>
+    packet.length < 13 ? [] : [framingV15(authType, packet.readUInt32LE(9), password)],
+  );
+  // A BMC drops what is signed with another password.
+  if (activated === undefined) return unanswered(link, refused('password'));
+  if (activated.code !== 0 || activated.data.length < 9) return notOpened(NOT_ACTIVATED, activated);
+
+  const id = activated.data.readUInt32LE(1);
+  const firstSent = activated.data.readUInt32LE(5) || 1;
+  const session = startSession(link, {
+    framing: framingV15(authType, id, password),
+    id,
+    firstSent,
+    firstHeard,
+  });
+  return { kind: 'opened', session, protocol: 'lan' };
+}
+
+function notOpened(refusals: Readonly<Record<number, Refusal>>, { code }: Response): NotOpened {
+  const refusal = refusals[code];
+  return refusal === undefined
+    ? foreign(`refuses the login with completion code ${hex(code)}`)
+    : refused(refusal);
+}

@@ -1,0 +1,108 @@
+/** Gives one order, or takes one reading, in a session that Picket holds itself. */
+import type { Millis } from '#src/host/ports.ts';
+import { failed } from './answer.ts';
+import { CALLED_OFF, type Call, type Run } from './call.ts';
+import type { IpmiOrder } from './ipmitool-call.ts';
+import type { BmcSession } from './lan/bmc-session.ts';
+import {
+  chassisControl,
+  GET_CHASSIS_STATUS,
+  INSUFFICIENT_PRIVILEGE,
+  readPowerState,
+} from './lan/commands.ts';
+import type { NotOpened } from './lan/login-result.ts';
+import type { Response } from './lan/message.ts';
+import { eachAnswer, type Listening } from './listening.ts';
+import { denial, explain, silence, stalled } from './messages.ts';
+import { obtain, stopped, whyNot } from './obtain.ts';
+import type { Hindrance, Session } from './session.ts';
+
+/** No session, for a reason that need not stop ipmitool. */
+export interface Foreign {
+  readonly kind: 'foreign';
+  readonly reason: string;
+}
+
+/** By how much the wait for an acknowledgement grows each time that an order is repeated. */
+const LONGER = 4;
+
+export async function runLan(
+  call: Call,
+  suite: string,
+  listening: Listening,
+  order: IpmiOrder,
+): Promise<Run | Foreign> {
+  const got = await obtain(call, suite, eachAnswer(listening));
+  if (got.kind === 'failed') return got;
+  if (got.kind !== 'live') return call.stop.aborted ? stopped(call, silence) : withoutSession(call, got);
+  const { session } = got;
+  const run = await (order === 'status'
+    ? read(call, session, listening)
+    : give(call, session, listening, order));
+  const outcome = run.kind === 'ran' ? run.session : undefined;
+  // A session that has carried an order or read off is not used again: two readings of off never come from one.
+  if (outcome?.kind === 'power' && outcome.on) call.keeper.keep(got);
+  else session.close();
+  await call.ports.confirmed?.();
+  if (call.cancel?.aborted === true) return CALLED_OFF;
+  return call.stop.aborted && outcome?.kind === 'hindered' ? stopped(call, stalled) : run;
+}
+
+function withoutSession(call: Call, result: NotOpened): Run | Foreign {
+  const reason = whyNot(call, result);
+  if (result.kind === 'unsent') return failed('silent', reason);
+  if (result.kind !== 'foreign') return hindered(result.kind, reason);
+  // ipmitool believes more than this client does, so no datagram hands over a BMC that this client has spoken with.
+  return call.learned.spoken === undefined ? { kind: 'foreign', reason } : hindered('no-session');
+}
+
+async function read(call: Call, session: BmcSession, listening: Listening): Promise<Run> {
+  const response = await session.ask(GET_CHASSIS_STATUS, {
+    within: eachAnswer(listening),
+    cancel: call.stop,
+  });
+  if (response === undefined) return hindered('stalled');
+  const on = readPowerState(response);
+  return on === undefined ? denied(call, 'Get Chassis Status', response) : ran({ kind: 'power', on });
+}
+
+/**
+ * Gives the order. Without an acknowledgement either datagram may be lost, or the BMC is at work and would take as long
+ * for a second order: so it is repeated only when a reading says that it has had no effect.
+ */
+async function give(
+  call: Call,
+  session: BmcSession,
+  listening: Listening,
+  order: Exclude<IpmiOrder, 'status'>,
+): Promise<Run> {
+  const power = async (): Promise<boolean | undefined> => {
+    const run = await read(call, session, listening);
+    return run.kind === 'ran' && run.session.kind === 'power' ? run.session.on : undefined;
+  };
+  const send = session.order(chassisControl(order));
+  call.keeper.ordered();
+  for (let within: Millis = listening.seconds * 1_000; ; within *= LONGER) {
+    await call.ports.confirmed?.();
+    const response = await send({ within, cancel: call.stop });
+    if (response?.code === 0) return ran({ kind: 'taken', on: order === 'off' ? await power() : undefined });
+    if (response !== undefined) return denied(call, 'Chassis Control', response);
+    const on = order === 'cycle' ? undefined : await power();
+    if (on === undefined) return hindered('stalled');
+    if (on === (order === 'on')) return ran({ kind: 'taken', on });
+  }
+}
+
+function denied({ settings }: Call, command: string, { code }: Response): Run {
+  const words =
+    code === INSUFFICIENT_PRIVILEGE ? explain('privilege', settings) : denial(settings, command, code);
+  return hindered('denied', words);
+}
+
+function hindered(by: Hindrance, refusal = ''): Run {
+  return { kind: 'ran', session: { kind: 'hindered', by }, refusal };
+}
+
+function ran(session: Session): Run {
+  return { kind: 'ran', session, refusal: '' };
+}

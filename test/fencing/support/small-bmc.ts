@@ -1,0 +1,40 @@
+/** The small BMC within a test's own process, on loopback; it ends with the test. */
+import { onTestFinished } from 'vitest';
+import type { FenceDevice } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type RunResult, run } from '#test/lab/run.ts';
+import { type PlayedChassis, playedChassis } from '#test/lab/small-bmc/chassis.ts';
+import { type SmallBmc, type SmallBmcOptions, serveSmallBmc } from '#test/lab/small-bmc/serve.ts';
+import { BMC_ONLOOKER, BMC_PASSWORD } from './bmc.ts';
+import { device } from './world.ts';
+
+export interface TestBmc extends SmallBmc {
+  readonly chassis: PlayedChassis;
+  /** The built-in fence_ipmi for it. */
+  ipmi(attributes?: Readonly<Record<string, string>>, timeout?: Millis): FenceDevice;
+  /** The real ipmitool as its administrator, with suite 17 unless the words say otherwise. */
+  ipmitool(words: string, password?: string): Promise<RunResult>;
+}
+
+export async function smallBmc(options: Partial<Omit<SmallBmcOptions, 'chassis'>> = {}): Promise<TestBmc> {
+  const chassis = playedChassis();
+  const users = [
+    { name: 'admin', password: BMC_PASSWORD, level: 4 },
+    { name: BMC_ONLOOKER, password: BMC_ONLOOKER, level: 2 },
+  ];
+  const bmc = await serveSmallBmc({ users, chassis, ...options });
+  onTestFinished(() => bmc.close());
+  const [ip, ipport] = [options.host ?? '127.0.0.1', String(bmc.port)];
+  const login = ['-I', 'lanplus', '-C', '17', '-H', ip, '-p', ipport, '-U', 'admin', '-E'];
+  return {
+    ...bmc,
+    chassis,
+    ipmi: (attributes = {}, timeout = 30_000) =>
+      device({
+        ...{ name: 'ipmi-node2', agent: 'fence_ipmi', timeout },
+        attributes: { ip, ipport, username: 'admin', password: BMC_PASSWORD, ...attributes },
+      }),
+    ipmitool: (words, password = BMC_PASSWORD) =>
+      run(['ipmitool', ...login, ...words.split(' ')], { env: { IPMI_PASSWORD: password } }),
+  };
+}

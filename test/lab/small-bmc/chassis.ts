@@ -1,0 +1,40 @@
+/** What the small BMC switches: a variable, or the script that ipmi_sim would call. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+export interface Chassis {
+  isOn(): Promise<boolean>;
+  /** In the words of the script: `power 0`, `power 1`, `reset 1`. */
+  set(order: string): Promise<void>;
+}
+
+export interface PlayedChassis extends Chassis {
+  on: boolean;
+  /** It takes orders and does nothing. */
+  stuck: boolean;
+  readonly orders: string[];
+}
+
+export function playedChassis(): PlayedChassis {
+  const chassis: PlayedChassis = {
+    on: true,
+    stuck: false,
+    orders: [],
+    isOn: () => Promise.resolve(chassis.on),
+    set(order) {
+      chassis.orders.push(order);
+      if (!chassis.stuck) chassis.on = order !== 'power 0';
+      return Promise.resolve();
+    },
+  };
+  return chassis;
+}
+
+/** `command`: the script and its first arguments; see ../chassis.sh. */
+export function scriptedChassis([script = '', ...first]: readonly string[]): Chassis {
+  const call = (...words: readonly string[]) => promisify(execFile)(script, [...first, ...words]);
+  return {
+    isOn: async () => (await call('get', 'power')).stdout.trim() === 'power:1',
+    set: async (order) => void (await call('set', ...order.split(' '))),
+  };
+}

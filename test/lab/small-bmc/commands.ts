@@ -1,0 +1,96 @@
+/** The commands that the small BMC knows. Each gives the completion code and the data of its response. */
+import type { Chassis } from './chassis.ts';
+import type { Access, Session, Sessions } from './sessions.ts';
+import type { WatchdogTimer } from './watchdog.ts';
+
+export interface Parts {
+  readonly access: Access;
+  readonly sessions: Sessions;
+  readonly chassis: Chassis;
+  readonly watchdog: WatchdogTimer;
+}
+
+type Reply = readonly number[];
+type Command = readonly [
+  level: number,
+  answer: (parts: Parts, data: Buffer, session: Session) => Reply | Promise<Reply>,
+];
+
+const [USER, OPERATOR] = [2, 3];
+const CHANNEL = 1;
+const CONTROLS = [['power 0'], ['power 1'], ['power 0', 'power 1'], ['reset 1']];
+
+/** Channel 1 speaks IPMI 2.0 only, to users with names. */
+export function capabilities(data: Buffer, { kg }: Access): Reply {
+  const aboutV20 = ((data[0] ?? 0) & 0x80) !== 0;
+  return [0, CHANNEL, aboutV20 ? 0x80 : 0, kg === undefined ? 0x04 : 0x24, aboutV20 ? 0x02 : 0, 0, 0, 0, 0];
+}
+
+/** Carries out Chassis Control. The watchdog stops with the power, and at a reset. */
+export async function control(
+  { chassis, watchdog }: Pick<Parts, 'chassis' | 'watchdog'>,
+  what: number,
+): Promise<Reply> {
+  const orders = CONTROLS[what];
+  if (orders === undefined) return [0xcc];
+  for (const order of orders) await chassis.set(order);
+  if (what >= 2 || (what === 0 && !(await chassis.isOn()))) watchdog.stop();
+  return [0];
+}
+
+function setPrivilege(_: Parts, [level = 0]: Buffer, session: Session): Reply {
+  if (level > (session.login?.asked ?? 0)) return [0x81];
+  if (level !== 0) session.level = level;
+  return [0, session.level];
+}
+
+function setWatchdog({ watchdog }: Parts, data: Buffer): Reply {
+  if (data.length !== 6) return [0xc7];
+  watchdog.set(data);
+  return [0];
+}
+
+function sessionInfo({ access, sessions }: Parts, _: Buffer, { login, level }: Session): Reply {
+  const user = 2 + access.users.findIndex(({ name }) => name === login?.user.name);
+  return [0, 1, access.slots, sessions.all.size, user, level, 0x10 | CHANNEL];
+}
+
+function userAccess({ access }: Parts, [, id = 0]: Buffer): Reply {
+  const user = access.users[id - 2];
+  return user === undefined
+    ? [0xcc]
+    : [0, access.users.length + 1, access.users.length, 1, 0x10 | user.level];
+}
+
+/** By network function and command. */
+const COMMANDS: Readonly<Record<string, Command>> = {
+  '0 0x01': [USER, async ({ chassis }) => [0, Number(await chassis.isOn()), 0, 0]],
+  '0 0x02': [OPERATOR, (parts, [what = 0xff]) => control(parts, what)],
+  '6 0x01': [USER, () => [0, 0x20, 1, 1, 0, 0x02, 0x80, 0, 0, 0, 0, 0]],
+  '6 0x22': [OPERATOR, ({ watchdog }) => [watchdog.reset() ? 0 : 0x80]],
+  '6 0x24': [OPERATOR, setWatchdog],
+  '6 0x25': [USER, ({ watchdog }) => [0, ...watchdog.get()]],
+  '6 0x37': [USER, ({ access }) => [0, ...access.guid]],
+  '6 0x3b': [USER, setPrivilege],
+  '6 0x3c': [USER, ({ sessions }, id) => [sessions.end(id) ? 0 : 0x87]],
+  '6 0x3d': [USER, sessionInfo],
+  '6 0x44': [OPERATOR, userAccess],
+};
+
+/** Name of the command in a request, as COMMANDS has it. */
+export function commandOf(request: Buffer): string {
+  return `${request.readUInt8(1) >> 2} 0x${request.toString('hex', 5, 6)}`;
+}
+
+export async function answer(parts: Parts, request: Buffer, session: Session): Promise<Reply> {
+  const [level, command] = COMMANDS[commandOf(request)] ?? [];
+  if (level === undefined || command === undefined) return [0xc1];
+  return session.level < level ? [0xd4] : command(parts, request.subarray(6, -1), session);
+}
+
+/** The message that carries a reply to that request. */
+export function response(request: Buffer, reply: Reply): Buffer {
+  const [bmc = 0, netFn = 0, , asker = 0, number = 0, command = 0] = request;
+  const summed = (bytes: Reply): Reply => [...bytes, (256 - (bytes.reduce((a, b) => a + b, 0) % 256)) % 256];
+  return Buffer.from([...summed([asker, netFn + 4]), ...summed([bmc, number, command, ...reply])]);
+}
