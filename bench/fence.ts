@@ -1,35 +1,41 @@
 /**
  * bench:fence. The built-in fence_ipmi beside fence_ipmilan, with its default waits and without: the time of a reading,
- * of a fence from the order off to the confirmed fence, and of what an administrator has to be told.
+ * of a fence from the verdict to the confirmed fence, and of what an administrator has to be told.
  */
 import { loadavg } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { FenceDevice } from '#src/config/model.ts';
+import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
+import { keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
 import { callAgent } from '#src/fencing/agents/protocol.ts';
 import { startFence } from '#src/fencing/fencer.ts';
+import type { DatagramSocket, Datagrams } from '#src/host/ports.ts';
 import { type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { method, realPorts, request } from '#test/fencing/support/world.ts';
 import { options } from './lib/args.ts';
 import { progress, report, type Spread, spread } from './lib/stats.ts';
 
-const HELP = `Usage: npm run bench:fence -- [--runs N] [--silent-runs N]
+const HELP = `Usage: npm run bench:fence -- [--runs N] [--silent-runs N] [--built-in]
 
-Needs openipmi, ipmitool and fence-agents. The BMC is ipmi_sim on loopback. For fence_ipmi, fence_ipmilan (cipher 3, default waits)
-and fence_ipmilan with power_wait=0, in ms:
+Needs openipmi, ipmitool and fence-agents. The BMC is ipmi_sim on loopback. For fence_ipmi, the same through ipmitool,
+fence_ipmilan (cipher 3, default waits) and fence_ipmilan with power_wait=0, in ms:
 
-  status            one reading
-  offToConfirmed    from the order off to the confirmed fence, through the real fencer: order, and off read twice
-  wrongPassword     until that is said
-  unreachable       a port where nobody answers, until that is said
-  firstStatus       the first reading of all: fence_ipmi finds out that ipmi_sim does not know cipher suite 17
+  status              one reading
+  verdictToConfirmed  through the real fencer: order, and off read twice; fence_ipmi has logged in, as to a late node's BMC
+  withoutSessions     the same for fence_ipmi without that
+  sessionsForgotten   the same when the BMC no longer answers in the sessions that were kept
+  wrongPassword       until that is said
+  unreachable         a port where nobody answers, until that is said
+  firstStatus         the first reading of all: fence_ipmi finds out that ipmi_sim does not know cipher suite 17
 
   --runs N          of all but the last (15)
   --silent-runs N   of the last, which takes 20 s with fence_ipmilan (2)
+  --built-in        without fence_ipmilan
 
 Every fence is checked: one order reached the BMC, and its power is off.`;
 
-const { numbers } = options(HELP, { runs: 15, 'silent-runs': 2 });
+const { numbers, flags } = options(HELP, { runs: 15, 'silent-runs': 2 }, ['built-in']);
 
 interface Contender {
   readonly name: string;
@@ -44,6 +50,10 @@ function defaultWaits({ attributes, ...device }: FenceDevice): FenceDevice {
 
 const CONTENDERS: readonly Contender[] = [
   { name: 'fence_ipmi', device: (bmc, attributes) => bmc.ipmi(attributes, 60_000) },
+  {
+    name: 'fence_ipmi, ipmitool',
+    device: (bmc, attributes) => bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' }, 60_000),
+  },
   { name: 'fence_ipmilan', device: (bmc, attributes) => defaultWaits(bmc.fence(attributes)) },
   {
     name: 'fence_ipmilan, power_wait=0',
@@ -54,8 +64,11 @@ const CONTENDERS: readonly Contender[] = [
   },
 ];
 
-/** One Commands for each contender: what fence_ipmi learns of the BMC in its first call, it knows in the others. */
-type Ports = ReturnType<typeof realPorts> & { readonly catalog: AgentCatalog };
+/** One set of ports for each contender: what fence_ipmi learns of the BMC in its first call, it knows in the others. */
+type Ports = ReturnType<typeof realPorts> & {
+  readonly catalog: AgentCatalog;
+  readonly datagrams: ReturnType<typeof forgetful>;
+};
 
 async function timed(wanted: string, work: () => Promise<string>): Promise<number> {
   const began = performance.now();
@@ -71,24 +84,52 @@ async function series(runs: number, one: () => Promise<number>): Promise<Spread>
   return spread(times);
 }
 
-async function reading(ports: Ports, device: FenceDevice): Promise<string> {
+async function reading(ports: AgentPorts, device: FenceDevice): Promise<string> {
   const answer = await callAgent(ports, device, 'status', 'node2');
   if (answer.kind === 'failed') return 'failure';
   return answer.kind === 'power' && answer.on ? 'on' : answer.kind;
 }
 
-/** Resolves with the ms between the report of the shot and that of the confirmed fence. */
-async function fence(ports: Ports, bmc: Bmc, device: FenceDevice): Promise<number> {
+type Ahead = 'none' | 'kept' | 'forgotten';
+
+/** Sockets to the BMC; `silence` lets nothing more out of those that are open, as if it had forgotten their sessions. */
+function forgetful(real: Datagrams): Datagrams & { readonly silence: () => void } {
+  let era = 0;
+  return {
+    silence() {
+      era += 1;
+    },
+    async open(...given) {
+      const socket = await real.open(...given);
+      const mine = era;
+      const held: Parameters<DatagramSocket['send']>[] = [];
+      return {
+        send: (...datagram) => (mine === era ? socket.send(...datagram) : void held.push(datagram)),
+        close() {
+          // The last one closes the session, which would else take one of ipmi_sim's for 30 s.
+          for (const datagram of held.slice(-1)) socket.send(...datagram);
+          socket.close();
+        },
+      };
+    },
+  };
+}
+
+/** Resolves with the ms between the start of the job and the report of the confirmed fence. */
+async function fence(ports: Ports, bmc: Bmc, device: FenceDevice, ahead: Ahead): Promise<number> {
+  const sessions = ahead === 'none' ? undefined : keepSessions(ports, device, 60_000);
+  await sessions?.open();
+  if (ahead === 'forgotten') ports.datagrams.silence();
   await bmc.setPower(true);
   const before = (await bmc.orders()).length;
   const took = await new Promise<number>((resolve, reject) => {
-    let shot = 0;
+    const began = performance.now();
     startFence(request({ methods: [method('ipmi', device)] }), ports, (event) => {
-      if (event.type === 'shot') shot = performance.now();
-      if (event.type === 'confirmed') resolve(performance.now() - shot);
+      if (event.type === 'confirmed') resolve(performance.now() - began);
       if (event.type === 'attempt-failed') reject(new Error(event.reason));
     });
   });
+  sessions?.release();
   const orders = (await bmc.orders()).slice(before);
   if (orders.join() !== 'power 0') throw new Error(`the BMC got these orders: ${orders.join(', ')}`);
   if ((await bmc.power()) !== 'off') throw new Error('CONFIRMED WHILE THE POWER IS ON');
@@ -97,20 +138,38 @@ async function fence(ports: Ports, bmc: Bmc, device: FenceDevice): Promise<numbe
 
 async function measure({ name, device }: Contender, bmc: Bmc): Promise<Readonly<Record<string, unknown>>> {
   const plain = realPorts();
-  const ports: Ports = { ...plain, catalog: createAgentCatalog(plain) };
+  const ports: Ports = {
+    ...plain,
+    catalog: createAgentCatalog(plain),
+    datagrams: forgetful(plain.datagrams),
+  };
+  await ports.catalog.metadata(device(bmc).agent);
   await bmc.setPower(true);
   const firstStatus = await timed('on', () => reading(ports, device(bmc)));
   const status = await series(numbers.runs, () => timed('on', () => reading(ports, device(bmc))));
-  const offToConfirmed = await series(numbers.runs, () => fence(ports, bmc, device(bmc)));
+  const fences = (ahead: Ahead): Promise<Spread> =>
+    series(numbers.runs, () => fence(ports, bmc, device(bmc), ahead));
+  const verdictToConfirmed = await fences('kept');
+  const own = name === 'fence_ipmi' && {
+    withoutSessions: await fences('none'),
+    sessionsForgotten: await fences('forgotten'),
+  };
   const wrong = device(bmc, { password: 'wrong' });
   const wrongPassword = await series(numbers.runs, () => timed('failure', () => reading(ports, wrong)));
   const unreachable = await series(numbers['silent-runs'], () => {
     // A daemon that knows nothing yet: what was silent a moment ago would be listened to for longer.
     const fresh = realPorts();
     const nobody = device(bmc, { ipport: '9' });
-    return timed('failure', () => reading({ ...fresh, catalog: ports.catalog }, nobody));
+    return timed('failure', () => reading(fresh, nobody));
   });
-  const times = { firstStatus: Math.round(firstStatus), status, offToConfirmed, wrongPassword, unreachable };
+  const times = {
+    firstStatus: Math.round(firstStatus),
+    status,
+    verdictToConfirmed,
+    ...own,
+    wrongPassword,
+    unreachable,
+  };
   progress(`${name}: ${JSON.stringify(times)}`);
   return times;
 }
@@ -119,7 +178,8 @@ const loadBefore = loadavg()[0] ?? Number.NaN;
 const bmc = await startBmc();
 try {
   const results: [string, unknown][] = [];
-  for (const contender of CONTENDERS) results.push([contender.name, await measure(contender, bmc)]);
+  const chosen = CONTENDERS.filter(({ name }) => !flags['built-in'] || !name.startsWith('fence_ipmilan'));
+  for (const contender of chosen) results.push([contender.name, await measure(contender, bmc)]);
   report({
     bench: 'fence',
     runs: numbers.runs,

@@ -6,8 +6,8 @@ Summary: High-availability resource manager for small clusters of virtualization
 License: Apache-2.0
 URL: file:///usr/share/doc/picket/README.md
 Requires: systemd >= 240
-Recommends: ipmitool
 Recommends: iputils
+Suggests: ipmitool
 Suggests: fence-agents-all
 Suggests: resource-agents
 AutoReqProv: no

@@ -44,7 +44,7 @@ export interface FenceTests {
   waits(): readonly Wait[];
 }
 
-/** Time beyond the timeouts of the devices: ipmitool is asked five times, 10 s each at most. */
+/** Time beyond the timeouts of the devices: a BMC is asked about itself for 50 s at most. */
 const ASIDE_MS: Millis = 60_000;
 
 export function createFenceTests(deps: FenceTestsDeps): FenceTests {

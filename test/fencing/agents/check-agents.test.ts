@@ -216,6 +216,13 @@ test('what the device says wins over the fencedevice under either name, and is n
   expect(await said(cluster(`${APC} port="1"`, 'plug="7"'))).toEqual([]);
 });
 
+test('fence_ipmi needs ipmitool only for what it does not do itself', async () => {
+  const lacks = (): Promise<boolean> => Promise.resolve(false);
+  const bmc = 'agent="fence_ipmi" ip="1.2.3.4" login="u" passwd="p"';
+  expect(await said(cluster(bmc), lacks)).toEqual([]);
+  expect((await said(cluster(`${bmc} cipher="8"`), lacks)).join()).toContain('apt-get install ipmitool');
+});
+
 test('a program that the agent calls and that lacks here is named with its package', async () => {
   const lacks = (): Promise<boolean> => Promise.resolve(false);
   expect(await said(cluster(BMC), lacks)).toEqual([

@@ -62,11 +62,35 @@ function userAccess({ access }: Parts, [, id = 0]: Buffer): Reply {
     : [0, access.users.length + 1, access.users.length, 1, 0x10 | user.level];
 }
 
+/** Chassis, board and product, whose serial numbers end as the GUID does. */
+function inventory(guid: Buffer): Reply {
+  const text = (field: string): Reply => [0xc0 | field.length, ...Buffer.from(field)];
+  const serial = (of: string): string => `${of}-${guid.toString('hex', 14)}`;
+  const area = (head: Reply, ...fields: readonly string[]): Reply =>
+    summed([...Buffer.concat([Buffer.of(1, 8, ...head, ...fields.flatMap(text), 0xc1)], 63)]);
+  return [
+    ...summed([1, 0, 1, 9, 17, 0, 0]),
+    ...area([0x17], 'part', serial('CHASSIS')),
+    ...area([0, 0, 0, 0], 'maker', 'board', serial('BOARD'), 'part', ''),
+    ...area([0], 'maker', 'product', 'part', 'version', serial('PRODUCT'), '', ''),
+  ];
+}
+
+function readInventory({ access }: Parts, data: Buffer): Reply {
+  const piece = inventory(access.guid).slice(data.readUInt16LE(1)).slice(0, data[3]);
+  return [0, piece.length, ...piece];
+}
+
+/** The bytes and their checksum. */
+function summed(bytes: Reply): Reply {
+  return [...bytes, (256 - (bytes.reduce((a, b) => a + b, 0) % 256)) % 256];
+}
+
 /** By network function and command. */
 const COMMANDS: Readonly<Record<string, Command>> = {
   '0 0x01': [USER, async ({ chassis }) => [0, Number(await chassis.isOn()), 0, 0]],
   '0 0x02': [OPERATOR, (parts, [what = 0xff]) => control(parts, what)],
-  '6 0x01': [USER, () => [0, 0x20, 1, 1, 0, 0x02, 0x80, 0, 0, 0, 0, 0]],
+  '6 0x01': [USER, () => [0, 0x20, 1, 1, 0, 0x02, 0x88, 0, 0, 0, 0, 0]],
   '6 0x22': [OPERATOR, ({ watchdog }) => [watchdog.reset() ? 0 : 0x80]],
   '6 0x24': [OPERATOR, setWatchdog],
   '6 0x25': [USER, ({ watchdog }) => [0, ...watchdog.get()]],
@@ -74,7 +98,14 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   '6 0x3b': [USER, setPrivilege],
   '6 0x3c': [USER, ({ sessions }, id) => [sessions.end(id) ? 0 : 0x87]],
   '6 0x3d': [USER, sessionInfo],
+  '6 0x42': [USER, () => [0, CHANNEL, 4, 1, 0x80, 0xf2, 0x1b, 0, 0, 0]],
   '6 0x44': [OPERATOR, userAccess],
+  '6 0x46': [
+    OPERATOR,
+    ({ access }, [id = 0]) => [0, ...Buffer.concat([Buffer.from(access.users[id - 2]?.name ?? '')], 16)],
+  ],
+  '10 0x10': [USER, ({ access }) => [0, inventory(access.guid).length, 0, 0]],
+  '10 0x11': [USER, readInventory],
 };
 
 /** Name of the command in a request, as COMMANDS has it. */
@@ -91,6 +122,5 @@ export async function answer(parts: Parts, request: Buffer, session: Session): P
 /** The message that carries a reply to that request. */
 export function response(request: Buffer, reply: Reply): Buffer {
   const [bmc = 0, netFn = 0, , asker = 0, number = 0, command = 0] = request;
-  const summed = (bytes: Reply): Reply => [...bytes, (256 - (bytes.reduce((a, b) => a + b, 0) % 256)) % 256];
   return Buffer.from([...summed([asker, netFn + 4]), ...summed([bmc, number, command, ...reply])]);
 }

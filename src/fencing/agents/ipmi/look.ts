@@ -2,7 +2,11 @@
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { type Identity, identityOf } from '#src/fencing/agents/identity.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { askBmc, type IpmiAccess, ipmiAccess } from './access.ts';
+import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
+import { askAbout } from './lan/about.ts';
+import { anySession } from './obtain.ts';
 
 export interface IpmiLook {
   /** Identity of the machine that the BMC is built into, as far as it tells. */
@@ -20,8 +24,28 @@ export function maySwitchPower(privilege: string): boolean {
 
 const SESSION = ['session', 'info', 'active'];
 
-/** Undefined when the BMC can't be asked with ipmitool. Never rejects; settles within a minute. */
+const LONGEST_LOOK: Millis = 50_000;
+const EACH_ANSWER: Millis = 4_000;
+
+/** Undefined when the BMC can't be asked. Never rejects; settles within a minute. */
 export async function lookAtBmc(ports: AgentPorts, device: FenceDevice): Promise<IpmiLook | undefined> {
+  if (device.agent !== IPMI_AGENT) return lookWithIpmitool(ports, device);
+  const look = await withCall(ports, { ...device, timeout: LONGEST_LOOK }, undefined, (call) =>
+    usesIpmitool(call) ? lookWithIpmitool(ports, device) : lookInSession(call),
+  );
+  return look !== undefined && 'identity' in look ? look : undefined;
+}
+
+async function lookInSession(call: Call): Promise<IpmiLook | undefined> {
+  const live = await anySession(call);
+  if (live.kind === 'failed') return undefined;
+  const wait = { within: EACH_ANSWER, cancel: call.stop };
+  const { guid, serials, granted, limit } = await askAbout((request) => live.session.ask(request, wait));
+  call.keeper.keep(live);
+  return { identity: identityOf([guid], serials), privilege: lower(granted, limit) };
+}
+
+async function lookWithIpmitool(ports: AgentPorts, device: FenceDevice): Promise<IpmiLook | undefined> {
   const login = await ipmiAccess(ports, device);
   if (login === undefined) return undefined;
   let access = login;
@@ -46,7 +70,6 @@ export function systemGuid(text: string | undefined): string | undefined {
   return field(text, 'System GUID');
 }
 
-/** Lower privilege of the session's and the user's: some BMCs open a session for more than they grant. */
 async function privilegeOf(
   ports: AgentPorts,
   access: IpmiAccess,
@@ -57,7 +80,11 @@ async function privilegeOf(
   );
   if (user === undefined || channel === undefined) return granted;
   const words = ['channel', 'getaccess', String(Number(channel)), user];
-  const limit = field(await askBmc(ports, access, words), 'Privilege Level');
+  return lower(granted, field(await askBmc(ports, access, words), 'Privilege Level'));
+}
+
+/** Lower privilege of the session's and the user's: some BMCs open a session for more than they grant. */
+function lower(granted: string | undefined, limit: string | undefined): string | undefined {
   return [granted, limit].find((level) => level !== undefined && !maySwitchPower(level)) ?? granted ?? limit;
 }
 

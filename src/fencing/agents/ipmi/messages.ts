@@ -52,7 +52,7 @@ const SIGNS: readonly (readonly [RegExp, Refusal])[] = [
     'user',
   ],
   [/RAKP 4 message has invalid integrity check value/, 'key'],
-  [/(unauthorized role or privilege level|invalid role)|Set Session Privilege Level to \w+ failed: /, 'role'],
+  [/(unauthorized role|invalid role)|Set Session Privilege Level to \w+ failed: /, 'role'],
   [/Insufficient privilege level/, 'privilege'],
   [/insufficient resources/, 'full'],
   [/does not support IPMI v2/, 'only-old'],

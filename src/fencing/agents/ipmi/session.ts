@@ -69,12 +69,12 @@ function power(lines: readonly string[]): boolean | undefined {
   return said === undefined ? undefined : said === 'on';
 }
 
-/** Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in test/fencing/ipmi. */
+/** Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in test/fencing/agents/ipmi. */
 const SIGNS: readonly (readonly [RegExp, Hindrance])[] = [
   [/^Set Chassis Power Control to .* failed: |^Get Chassis Power Status failed: /m, 'denied'],
   [/^Unable to set Chassis Power Control|^Unable to get Chassis Power Status/m, 'stalled'],
   [
-    /open session response message : (invalid (authentication|integrity|confidentiality) algorithm|no (cipher suite match|matching (authentication|integrity) payload))/,
+    /open session response message : (invalid (authentication|integrity|confidentiality) algorithm|no (cipher suite match|matching (cipher suite|(authentication|integrity) payload)))/,
     'suite',
   ],
   [/^Set Session Privilege Level to \w+ failed$/m, 'no-session'],

@@ -6,6 +6,7 @@ import { checkDevice } from '#src/fencing/agents/device-check.ts';
 import { callAgent } from '#src/fencing/agents/protocol.ts';
 import { agentFolder } from '#test/fencing/support/agents.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
+import { createTap, type Filter, LOSE, only } from '#test/fencing/support/tap.ts';
 import { method, NO_PROGRAMS, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
 // Real processes: a busy machine may take its time.
@@ -78,6 +79,59 @@ test.each([
   const ports = { ...realPorts(), commands: NO_PROGRAMS };
   expect(await callAgent(ports, bmc.ipmi(attributes), 'off', 'node2')).toMatchObject({ readOff: true });
   expect(await bmc.orders()).toEqual(['power 0']);
+});
+
+/** Makes the capabilities of the BMC say that it knows no IPMI 2.0, and only those kinds of login. */
+function asOld(authTypes: number): Filter {
+  return (packet, pass) => {
+    if (packet[4] === 0 && packet[19] === 0x38) {
+      const last = 13 + packet.readUInt8(13);
+      packet.writeUInt8((packet.readUInt8(last) + packet.readUInt8(22) - authTypes) & 0xff, last);
+      packet.writeUInt8(authTypes, 22);
+    }
+    pass(packet);
+  };
+}
+const [WITH_MD5, WITHOUT_MD5] = [0x15, 0x11];
+
+test('a BMC that only knows IPMI 1.5 is spoken to in that, with MD5 and unless IPMI 2.0 is asked for', async () => {
+  const status = (authTypes: number, attributes = {}) => {
+    const tap = createTap();
+    tap.fromBmc = asOld(authTypes);
+    return callAgent(tap.ports, bmc.ipmi(attributes), 'status', 'node2');
+  };
+  const refused = { failure: 'refused', reason: 'the BMC 127.0.0.1 only knows IPMI 1.5: lanplus="0"' };
+  expect(await status(WITH_MD5)).toMatchObject({ kind: 'power', on: true });
+  expect(await status(WITH_MD5, { lanplus: '1' })).toMatchObject(refused);
+  expect(await status(WITH_MD5, { cipher: '3' })).toMatchObject(refused);
+  expect(await status(WITHOUT_MD5)).toMatchObject(refused);
+});
+
+test('a BMC that has spoken IPMI 2.0 is not taken for an old one', async () => {
+  const tap = createTap();
+  await callAgent(tap.ports, bmc.ipmi(), 'status', 'node2');
+  const formats = new Set<number | undefined>();
+  tap.fromBmc = asOld(WITH_MD5);
+  tap.toBmc = (packet, pass) => {
+    formats.add(packet[4]);
+    pass(packet);
+  };
+  expect(await callAgent(tap.ports, bmc.ipmi(), 'status', 'node2')).toMatchObject({
+    kind: 'power',
+    on: true,
+  });
+  expect(formats).toEqual(new Set([0, 6]));
+});
+
+test.each([
+  ['IPMI 2.0', { cipher: '3' }],
+  ['IPMI 1.5', { lanplus: '0' }],
+])('%s gets over the loss of any one datagram to the BMC', async (_, attributes) => {
+  for (let lost = 1; lost <= 6; lost += 1) {
+    const tap = createTap();
+    tap.toBmc = only(lost, LOSE);
+    expect(await callAgent(tap.ports, bmc.ipmi(attributes), 'status', 'node2')).toMatchObject({ on: true });
+  }
 });
 
 test('the old names, IPMI 1.5 and a password_script work, too', async () => {

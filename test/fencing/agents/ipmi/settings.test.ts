@@ -90,6 +90,19 @@ test.each<[string, Readonly<Record<string, string>>, RegExp]>([
   expect(reason(attributes)).toMatch(expected);
 });
 
+test.each<[Readonly<Record<string, string>>, string | undefined]>([
+  [{ ip: '2001:DB8:0::5', cipher: '17', hexadecimal_kg: 'ff' }, undefined],
+  [{ lanplus: '0', cipher: '8' }, undefined],
+  [{ ip: 'bmc2.example.org' }, 'a name in place of an address'],
+  [{ ip: 'fe80::1%eth0' }, 'a name in place of an address'],
+  [{ cipher: '8' }, 'cipher suite 8'],
+  [{ lanplus: '0', auth: 'md2' }, 'auth="md2"'],
+  [{ target: '0x82' }, 'target'],
+  [{ ipmitool_path: '/usr/bin/ipmitool' }, 'ipmitool_path'],
+])('%j needs ipmitool for: %s', (attributes, expected) => {
+  expect(good({ ip: '10.0.0.5', ...attributes }).ipmitoolFor).toBe(expected);
+});
+
 test('a refused key is not shown', () => {
   expect(reason({ hexadecimal_kg: 'fe1234567890', cipher: '8' })).not.toContain('1234567890');
 });

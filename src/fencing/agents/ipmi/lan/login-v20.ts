@@ -75,8 +75,9 @@ export async function loginV20(
   const rakp4 = await ask(proven.rakp3, RAKP_4);
   const session = startSession(link, { framing: framingV20(proven.keys, random), id: bmcId, firstSent: 1 });
   if (rakp4?.status === 0 && proven.confirms(rakp4)) return { kind: 'opened', session, protocol: 'lanplus' };
-  // The BMC may have opened the session all the same.
+  // The BMC may have opened the session all the same, or still wait for RAKP 3.
   session.close();
+  if (rakp4 === undefined) link.send(abandonment(bmcId));
   if (rakp4?.status === 0) return refused('key');
   // The password is proven by now: a BMC that denies it has mixed up repeated messages.
   return rakp4 !== undefined && REFUSALS[rakp4.status] === 'password'

@@ -1,0 +1,71 @@
+/** Serial numbers in the inventory of a BMC (Platform Management FRU Information Storage Definition 1.0). */
+import type { Request, Response } from './message.ts';
+
+export type Ask = (request: Request) => Promise<Response | undefined>;
+
+const STORAGE = 0x0a;
+const READ_FRU_DATA = 0x11;
+/** Offsets and lengths count in units of so many bytes; the header is one unit. */
+const UNIT = 8;
+/** Bytes that every BMC gives in one response. */
+const PIECE = 16;
+/** Five fields of 63 bytes at most lie before the end of a serial number. */
+const LONGEST_AREA = 336;
+const END_OF_FIELDS = 0xc1;
+const [SIX_BIT, TEXT] = [2, 3];
+
+/** Chassis, product and board: where the header names the area, where its fields begin, which is the serial number. */
+const AREAS = [
+  { named: 2, fields: 3, serial: 1 },
+  { named: 4, fields: 3, serial: 4 },
+  { named: 3, fields: 6, serial: 2 },
+] as const;
+
+/** Those that can be read; none where the BMC has no inventory. */
+export async function readSerials(ask: Ask): Promise<readonly (string | undefined)[]> {
+  const header = await read(ask, 0, UNIT);
+  if (header[0] !== 1) return [];
+  const serials: (string | undefined)[] = [];
+  for (const { named, fields, serial } of AREAS) {
+    const start = (header[named] ?? 0) * UNIT;
+    if (start === 0) continue;
+    const [, units = 0] = await read(ask, start, 2);
+    const area = await read(ask, start, Math.min(units * UNIT, LONGEST_AREA));
+    serials.push(fieldOf(area.subarray(fields), serial));
+  }
+  return serials;
+}
+
+/** As much as the BMC gives before its first error. */
+async function read(ask: Ask, start: number, length: number): Promise<Buffer> {
+  let bytes = Buffer.alloc(0);
+  while (bytes.length < length) {
+    const at = start + bytes.length;
+    const data = [0, at & 0xff, at >> 8, Math.min(PIECE, length - bytes.length)];
+    const response = await ask({ netFn: STORAGE, command: READ_FRU_DATA, data });
+    if (response?.code !== 0 || response.data.length < 2) break;
+    bytes = Buffer.concat([bytes, response.data.subarray(1)]);
+  }
+  return bytes;
+}
+
+/** Text of a field; each has a byte for its type and length before it. Undefined for one that is no text. */
+export function fieldOf(fields: Buffer, index: number): string | undefined {
+  const [head = END_OF_FIELDS] = fields;
+  const end = 1 + (head & 0x3f);
+  if (head === END_OF_FIELDS || end > fields.length) return undefined;
+  if (index > 0) return fieldOf(fields.subarray(end), index - 1);
+  const bytes = fields.subarray(1, end);
+  if (head >> 6 === SIX_BIT) return unpacked(bytes);
+  // What a device says is shown on terminals.
+  return head >> 6 === TEXT ? /^[ -~]*/.exec(bytes.toString('latin1'))?.[0] : undefined;
+}
+
+/** Characters of six bits each, from the blank on, the lowest bits first. */
+function unpacked(bytes: Buffer): string {
+  const codes = Array.from({ length: Math.floor((bytes.length * 8) / 6) }, (_, index) => {
+    const [low = 0, high = 0] = bytes.subarray((index * 6) >> 3);
+    return 0x20 + (((low | (high << 8)) >> ((index * 6) & 7)) & 0x3f);
+  });
+  return String.fromCharCode(...codes);
+}

@@ -1,0 +1,158 @@
+/** Sessions that are opened while a node is late: who uses them, and when they end. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
+import type { AgentAction } from '#src/fencing/agents/input.ts';
+import { keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
+import { readBmcWatchdog } from '#src/fencing/agents/ipmi/watchdog.ts';
+import { callAgent } from '#src/fencing/agents/protocol.ts';
+import type { Clock } from '#src/host/ports.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
+import { smallBmc } from '#test/fencing/support/small-bmc.ts';
+import { createTap } from '#test/fencing/support/tap.ts';
+import { method, request, watchFence } from '#test/fencing/support/world.ts';
+import { handClock } from '#test/host/hand-clock.ts';
+
+vi.setConfig({ testTimeout: 30_000 });
+const SOON = { timeout: 15_000 };
+const [READING, ORDER] = ['0 0x01', '0 0x02'];
+const KEPT = 20_000;
+
+/** Time stands still unless the test moves it: what succeeds here has waited for nothing. */
+async function stage(options: Parameters<typeof smallBmc>[0] = {}, attributes = {}) {
+  const bmc = await smallBmc(options);
+  const tap = createTap();
+  const clock = handClock();
+  const run = vi.fn(async () => ({ kind: 'exited', code: 0, stdout: BMC_PASSWORD, stderr: '' }) as const);
+  const after: Clock['after'] = (delay, fn) => (delay > 0 ? clock : tap.ports.clock).after(delay, fn);
+  const ports = { ...tap.ports, clock: { ...clock, after }, commands: { ...tap.ports.commands, run } };
+  const device = bmc.ipmi(attributes);
+  const counts = { logins: 0, sent: 0 };
+  tap.toBmc = (packet, pass) => {
+    counts.sent += 1;
+    if (packet[4] === 6 && packet[5] === 0x10) counts.logins += 1;
+    pass(packet);
+  };
+  return {
+    ...{ bmc, tap, clock, ports, device, counts, run },
+    call: (action: AgentAction) => callAgent(ports, device, action, 'node2'),
+    fence: () => watchFence(request({ methods: [method('ipmi', device)] }), ports).first('confirmed'),
+    sessionsOf: (command: string) =>
+      bmc.heard.filter((one) => one.command === command).map(({ session }) => session),
+  };
+}
+
+test('a fence needs no login and no password_script, and its second reading has a session of its own', async () => {
+  const { bmc, ports, device, counts, run, fence, sessionsOf } = await stage(
+    {},
+    { password_script: 'vault' },
+  );
+  await keepSessions(ports, device, KEPT)?.open();
+  expect([bmc.sessions(), bmc.chassis.orders]).toEqual([2, []]);
+  expect(await fence()).toMatchObject({ evidence: 'status read off twice on ipmi-node2' });
+  expect(counts.logins).toBe(2);
+  expect(run).toHaveBeenCalledOnce();
+  const [first, second] = sessionsOf(READING);
+  expect(sessionsOf(ORDER)).toEqual([first]);
+  expect(second).not.toBe(first);
+  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+});
+
+test('no two readings of off come from one session', async () => {
+  const { bmc, ports, device, call, sessionsOf } = await stage();
+  await keepSessions(ports, device, KEPT)?.open();
+  bmc.chassis.on = false;
+  for (let reading = 0; reading < 4; reading += 1) expect(await call('status')).toMatchObject({ on: false });
+  expect(new Set(sessionsOf(READING)).size).toBe(4);
+});
+
+test('readings of on and of the watchdog use them and leave them open, however many', async () => {
+  const { bmc, ports, device, call, counts } = await stage();
+  await keepSessions(ports, device, KEPT)?.open();
+  bmc.feed();
+  for (let reading = 0; reading < 50; reading += 1) {
+    expect(await call('status')).toMatchObject({ on: true });
+    expect(await readBmcWatchdog(ports, device)).toMatchObject({ running: true, initialMs: 60_000 });
+  }
+  expect([counts.logins, bmc.sessions()]).toEqual([2, 2]);
+});
+
+test('sessions that the BMC has forgotten cost a fence 5 ms, once', async () => {
+  const { bmc, clock, ports, device, counts, fence } = await stage();
+  await keepSessions(ports, device, KEPT)?.open();
+  bmc.forget();
+  const before = counts.sent;
+  const confirmed = fence();
+  await expect.poll(() => counts.sent, SOON).toBeGreaterThan(before);
+  clock.advance(5);
+  expect(await confirmed).toMatchObject({ verified: true });
+  expect(bmc.chassis.orders).toEqual(['power 0']);
+});
+
+test('a BMC with a single session is fenced as well', async () => {
+  const { bmc, ports, device, fence } = await stage({ slots: 1 });
+  await keepSessions(ports, device, KEPT)?.open();
+  expect(await fence()).toMatchObject({ verified: true });
+  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+});
+
+test('a verdict that comes during the login ahead gets that session', async () => {
+  const { bmc, ports, device, fence } = await stage({ slots: 1 });
+  const opening = keepSessions(ports, device, KEPT)?.open();
+  expect(await fence()).toMatchObject({ verified: true });
+  await opening;
+  expect(bmc.chassis.orders).toEqual(['power 0']);
+});
+
+test('they are closed when their time is over', async () => {
+  const { bmc, tap, clock, ports, device } = await stage();
+  await keepSessions(ports, device, KEPT)?.open();
+  clock.advance(KEPT);
+  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+});
+
+test('a login with another password does not get them', async () => {
+  const { bmc, ports, device } = await stage();
+  await keepSessions(ports, device, KEPT)?.open();
+  expect(await callAgent(ports, bmc.ipmi({ password: 'wr0ng' }), 'off', 'node2')).toMatchObject({
+    failure: 'refused',
+  });
+});
+
+async function watched(attributes = {}) {
+  const staged = await stage({}, attributes);
+  const { ports, device } = staged;
+  const plain = clusterConfig({ nodes: 2, services: [] });
+  const nodes = plain.nodes.map((node) => ({
+    ...node,
+    name: `n${node.id}`,
+    fence: [method('ipmi', device)],
+  }));
+  const watch = createDeviceWatch({
+    ...{ self: 1, config: () => ({ ...plain, nodes }), catalog: createAgentCatalog(ports), ports },
+    ...{ beingFenced: () => false, alive: () => undefined, told: () => [], emit() {}, changed() {} },
+  });
+  onTestFinished(() => watch.stop());
+  return { ...staged, watch };
+}
+
+test('a late node gets two, of which its check has opened one, until it is back', async () => {
+  const { bmc, counts, watch } = await watched();
+  watch.checkNow('n2', true);
+  await expect.poll(() => bmc.sessions(), SOON).toBe(2);
+  expect(counts.logins).toBe(2);
+  watch.checkOpen('n2');
+  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+});
+
+test.each([
+  ['by a member that would not fence it', false, {}],
+  ['where the password is refused', true, { password: 'wr0ng' }],
+])('a late node is only checked %s', async (_, ahead, attributes) => {
+  const { bmc, tap, counts, watch } = await watched(attributes);
+  watch.checkNow('n2', ahead);
+  await expect.poll(() => watch.knownFaults().length + bmc.heard.length, SOON).toBeGreaterThan(0);
+  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  expect(counts.logins).toBe(1);
+});

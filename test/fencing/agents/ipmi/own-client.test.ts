@@ -1,0 +1,230 @@
+/** fence_ipmi's own sessions with the small BMC, over a network that loses, repeats and changes datagrams. */
+import { describe, expect, test, vi } from 'vitest';
+import { belongsTo } from '#src/fencing/agents/identity.ts';
+import type { AgentAction } from '#src/fencing/agents/input.ts';
+import { lookAtBmc } from '#src/fencing/agents/ipmi/look.ts';
+import { callAgent } from '#src/fencing/agents/protocol.ts';
+import { BMC_ONLOOKER } from '#test/fencing/support/bmc.ts';
+import { smallBmc } from '#test/fencing/support/small-bmc.ts';
+import { createTap, type Filter, LOSE, only, PASS } from '#test/fencing/support/tap.ts';
+import { realPorts } from '#test/fencing/support/world.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const SOON = { timeout: 15_000 };
+
+async function stage(options: Parameters<typeof smallBmc>[0] = {}) {
+  const bmc = await smallBmc(options);
+  const tap = createTap();
+  const call = (action: AgentAction, attributes = {}, cancel?: AbortSignal) =>
+    callAgent(tap.ports, bmc.ipmi(attributes), action, 'node2', cancel);
+  return { bmc, tap, call };
+}
+
+/** The exchanges of a call, in their order; for status the sixth is the reading. */
+const STEPS = [
+  'capabilities',
+  'Open Session',
+  'RAKP 1',
+  'RAKP 3',
+  'privilege',
+  'order',
+  'reading',
+  'Close Session',
+];
+const NUMBERED = STEPS.map((step, index) => [step, index + 1] as const);
+const [OPENING, RAKP_1, PRIVILEGE, COMMAND] = [2, 3, 5, 6];
+
+test.each([
+  ['suite 17', { suites: [17] }, {}],
+  ['suite 3', { suites: [3] }, {}],
+  ['a key of any bytes', { kg: Buffer.from('ff0001', 'hex') }, { hexadecimal_kg: 'ff0001' }],
+  ['one session at a time', { slots: 1 }, {}],
+] as const)(
+  'a BMC with %s is switched and read, and no session is left open',
+  async (_, options, attributes) => {
+    const { bmc, tap, call } = await stage(options);
+    expect(await call('off', attributes)).toMatchObject({ kind: 'ok', readOff: true });
+    expect(await call('status', attributes)).toMatchObject({ kind: 'power', on: false });
+    expect(await call('reboot', attributes)).toMatchObject({ kind: 'ok' });
+    expect(bmc.chassis.orders).toEqual(['power 0', 'power 0', 'power 1']);
+    await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  },
+);
+
+test.each([
+  ['refuses the password', {}, { password: 'wr0ng' }],
+  ['does not know the user', {}, { username: 'nobody' }],
+  ['does not know cipher suite 3', { suites: [17] }, { cipher: '3' }],
+  ['does not know cipher suite 17 or 3', { suites: [] }, {}],
+  ['has a key K_g of its own', { kg: Buffer.from('abc') }, {}],
+  ['in as administrator', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
+  ['it needs operator', {}, { privlvl: 'user' }],
+  ['has no session to spare', { slots: 0 }, {}],
+] as const)('"%s" is said as through ipmitool', async (words, options, attributes) => {
+  const { bmc, call } = await stage(options);
+  const own = await call('off', attributes);
+  expect(own).toMatchObject({ failure: 'refused', reason: expect.stringContaining(words) });
+  const device = bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' });
+  expect(await callAgent(realPorts(), device, 'off', 'node2')).toEqual({ ...own, ms: expect.any(Number) });
+  expect(bmc.chassis.orders).toEqual([]);
+});
+
+test('a wrong password leaves no session half open', async () => {
+  const { bmc, tap, call } = await stage();
+  await call('status', { password: 'wr0ng' });
+  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+});
+
+describe.each(['toBmc', 'fromBmc'] as const)('a datagram is lost %s', (way) => {
+  test.each(NUMBERED)('%s: the order is carried out once', async (_, number) => {
+    const { bmc, tap, call } = await stage();
+    tap[way] = only(number, LOSE);
+    expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
+    expect(bmc.chassis.orders).toEqual(['power 0']);
+    await expect.poll(() => tap.sockets, SOON).toBe(0);
+    // The BMC alone knows the id of a session whose opening got lost.
+    expect(bmc.sessions()).toBe(way === 'fromBmc' && number === OPENING ? 1 : 0);
+  });
+});
+
+test('every datagram of the BMC may come twice', async () => {
+  const { tap, call } = await stage();
+  tap.fromBmc = (packet, pass) => {
+    pass(packet);
+    setImmediate(() => pass(packet));
+  };
+  expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
+});
+
+test('a BMC that answers RAKP 1 only after it was repeated gets one login', async () => {
+  const { tap, call } = await stage();
+  let held: Buffer | undefined;
+  const replies: number[] = [];
+  tap.fromBmc = (packet, pass) => {
+    if (replies.push(packet[5] ?? 0) === RAKP_1) held = packet;
+    else if (replies.length !== RAKP_1 + 1 || held === undefined) pass(packet);
+    else {
+      pass(held);
+      setImmediate(() => pass(packet));
+    }
+  };
+  expect(await call('status')).toMatchObject({ kind: 'power', on: true });
+  expect(replies.filter((type) => type === 0x11)).toHaveLength(1);
+});
+
+test('an "off" that was recorded in an earlier session does not count', async () => {
+  const { bmc, tap, call } = await stage();
+  const recorded: Buffer[] = [];
+  bmc.chassis.on = false;
+  tap.fromBmc = (packet, pass) => {
+    recorded.push(packet);
+    pass(packet);
+  };
+  await call('status');
+  await expect.poll(() => tap.sockets, SOON).toBe(0);
+  bmc.chassis.on = true;
+  tap.fromBmc = only(COMMAND, (packet, pass) => {
+    for (const one of [...recorded, packet]) pass(one);
+  });
+  expect(await call('status')).toMatchObject({ kind: 'power', on: true });
+  await expect.poll(() => tap.sockets, SOON).toBe(0);
+
+  // The whole session in place of the BMC.
+  tap.fromBmc = (_, pass) => {
+    for (const one of recorded) pass(one);
+  };
+  const device = bmc.ipmi({}, 1_500);
+  expect(await callAgent(tap.ports, device, 'status', 'node2')).toMatchObject({ kind: 'failed' });
+});
+
+test.each(NUMBERED.slice(0, PRIVILEGE))(
+  'a call that is cancelled at the answer to %s sends no order',
+  async (_, number) => {
+    const { bmc, tap, call } = await stage();
+    const cancel = new AbortController();
+    tap.fromBmc = only(number, (packet, pass) => {
+      pass(packet);
+      cancel.abort();
+    });
+    expect(await call('off', {}, cancel.signal)).toMatchObject({ failure: 'cancelled' });
+    await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+    expect(bmc.chassis.orders).toEqual([]);
+  },
+);
+
+test('an order that got lost is not repeated once its call is cancelled', async () => {
+  const { bmc, tap, call } = await stage();
+  const cancel = new AbortController();
+  tap.toBmc = only(COMMAND, () => cancel.abort());
+  expect(await call('off', {}, cancel.signal)).toMatchObject({ failure: 'cancelled' });
+  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  expect(bmc.chassis.orders).toEqual([]);
+});
+
+test.each(['off', 'status'] as const)(
+  '%s: a node that stood still and finds its view gone orders and learns nothing',
+  async (action) => {
+    const { bmc, tap } = await stage();
+    const cancel = new AbortController();
+    const confirmed = async (): Promise<void> => cancel.abort();
+    const answer = await callAgent({ ...tap.ports, confirmed }, bmc.ipmi(), action, 'node2', cancel.signal);
+    expect(answer).toMatchObject({ failure: 'cancelled' });
+    await expect.poll(() => tap.sockets, SOON).toBe(0);
+    expect(bmc.chassis.orders).toEqual([]);
+  },
+);
+
+test('a BMC that forgets the session before the order gets it in a new one', async () => {
+  const { bmc, tap, call } = await stage();
+  tap.toBmc = only(COMMAND, () => bmc.forget());
+  expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
+  expect(bmc.chassis.orders).toEqual(['power 0']);
+});
+
+describe('a BMC whose login this client does not understand', () => {
+  const garbled: Filter = (packet, pass) => pass(packet[5] === 0x13 ? packet.subarray(0, 20) : packet);
+
+  test('is left to ipmitool from then on', async () => {
+    const { bmc, tap } = await stage();
+    const ports = { ...tap.ports, commands: realPorts().commands };
+    tap.fromBmc = garbled;
+    expect(await callAgent(ports, bmc.ipmi(), 'status', 'node2')).toMatchObject({ kind: 'power', on: true });
+    tap.toBmc = vi.fn(PASS);
+    expect(await callAgent(ports, bmc.ipmi(), 'off', 'node2')).toMatchObject({ kind: 'ok' });
+    expect(tap.toBmc).not.toHaveBeenCalled();
+  });
+
+  test('is named with the package where ipmitool is missing', async () => {
+    const { tap, call } = await stage();
+    tap.fromBmc = garbled;
+    expect(await call('status')).toMatchObject({
+      failure: 'missing',
+      reason: expect.stringMatching(/answers the login with what can't be verified; .*package ipmitool/),
+    });
+  });
+
+  test('is not handed over once a session with it was opened', async () => {
+    const { bmc, tap, call } = await stage();
+    await call('status');
+    tap.fromBmc = garbled;
+    const ports = { ...tap.ports, commands: realPorts().commands };
+    expect(await callAgent(ports, bmc.ipmi({}, 2_500), 'status', 'node2')).toMatchObject({ kind: 'failed' });
+  });
+});
+
+test.each([
+  [{}, 'ADMINISTRATOR'],
+  [{ username: BMC_ONLOOKER, password: BMC_ONLOOKER, privlvl: 'user' }, 'USER'],
+])('the test of a device sees without ipmitool what it sees with it: %j', async (attributes, privilege) => {
+  const { bmc, tap } = await stage();
+  const own = await lookAtBmc(tap.ports, bmc.ipmi(attributes));
+  const serials = ['CHASSIS-0002', 'PRODUCT-0002', 'BOARD-0002'];
+  expect(own).toEqual({ privilege, identity: { guids: ['a123456789abcdefa123456789000002'], serials } });
+  const other = await lookAtBmc(realPorts(), bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' }));
+  expect(other).toMatchObject({ privilege, identity: { serials } });
+  const known = [
+    { node: 'n2', identity: { guids: other?.identity.guids ?? [], serials: [] }, fromItsBmc: true },
+  ];
+  expect(belongsTo('n2', own?.identity, known)).toEqual({ kind: 'yes', words: 'same GUID' });
+});

@@ -1,0 +1,56 @@
+/** Stands between the built-in agent and the network: a test sees each datagram, and loses, holds or changes it. */
+import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import type { Datagrams } from '#src/host/ports.ts';
+import { NO_PROGRAMS, realPorts } from './world.ts';
+
+/** Passes a datagram on by calling `pass`: never, later, twice, or with another. */
+export type Filter = (packet: Buffer, pass: (packet: Buffer) => void) => void;
+
+export interface Tap {
+  /** Without any program, so without ipmitool. */
+  readonly ports: AgentPorts;
+  toBmc: Filter;
+  fromBmc: Filter;
+  /** Sockets that are open. */
+  sockets: number;
+}
+
+export const PASS: Filter = (packet, pass) => pass(packet);
+
+export function createTap(): Tap {
+  const real = realPorts();
+  const datagrams: Datagrams = {
+    async open(local, receive, failed) {
+      const socket = await real.datagrams.open(
+        local,
+        (packet, from) => tap.fromBmc(Buffer.from(packet), (passed) => receive(passed, from)),
+        failed,
+      );
+      let isOpen = true;
+      tap.sockets += 1;
+      return {
+        send: (packet, to) => tap.toBmc(Buffer.from(packet), (passed) => socket.send(passed, to)),
+        close() {
+          if (isOpen) tap.sockets -= 1;
+          isOpen = false;
+          socket.close();
+        },
+      };
+    },
+  };
+  const tap: Tap = {
+    ports: { ...real, datagrams, commands: NO_PROGRAMS },
+    toBmc: PASS,
+    fromBmc: PASS,
+    sockets: 0,
+  };
+  return tap;
+}
+
+/** Treats the datagram with that number, from 1 on, by `filter`, and passes all others. */
+export function only(number: number, filter: Filter): Filter {
+  let seen = 0;
+  return (packet, pass) => (++seen === number ? filter : PASS)(packet, pass);
+}
+
+export const LOSE: Filter = () => {};
