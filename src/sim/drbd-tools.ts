@@ -66,7 +66,7 @@ async function admin(
   switch (command) {
     case 'adjust':
       mine.up = true;
-      return allow(false);
+      return allow(device.shared);
     case 'net-options':
       return allow(option === '--allow-two-primaries=yes');
     case 'primary':

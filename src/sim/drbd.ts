@@ -25,10 +25,16 @@ export interface Side {
   wentOn: boolean;
 }
 
-export interface Device {
+/** What cluster.xml makes of a device. */
+export interface DeviceUse {
+  /** Services that write it: that of its guest, or the instances of a shared one. */
+  readonly services: readonly string[];
+  /** Whether its configuration lets both hosts be Primary for good. */
+  readonly shared: boolean;
+}
+
+export interface Device extends DeviceUse {
   readonly name: string;
-  /** Service whose guest writes it. */
-  readonly service: string;
   readonly sides: readonly [Side, Side];
   connected: boolean;
   /** One of its hosts has booted: that connection is over, though the other has not noticed yet. */
@@ -97,13 +103,13 @@ const RESYNC_STEP = 2;
 const HANDLER_MS: Millis = 60_000;
 const ASK_AGAIN_MS: Millis = 250;
 
-/** `devices`: service by resource. */
-export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, string>): DrbdWorld {
+/** `devices`: by resource. */
+export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, DeviceUse>): DrbdWorld {
   const { timeline, dice } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
-  const all: readonly Device[] = [...devices].map(([name, service]) => ({
+  const all: readonly Device[] = [...devices].map(([name, use]) => ({
     name,
-    service,
+    ...use,
     sides: [newSide(), newSide()] as const,
     connected: false,
     broken: false,
@@ -117,6 +123,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, s
   }));
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
+  const writer = ({ services }: Device, node: number): string | undefined =>
+    services.find((service) => parts.isActive(service, node));
+  const disksOf = (service: string): readonly Device[] =>
+    all.filter(({ services }) => services.includes(service));
 
   function changed(): void {
     for (const { line } of [...listeners]) line('change resource');
@@ -239,12 +249,13 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, s
   function write(device: Device, reaches: boolean): void {
     for (const node of [1, 2]) {
       const one = side(device, node);
-      if (!parts.isActive(device.service, node)) continue;
+      const service = writer(device, node);
+      if (service === undefined) continue;
       const isExcused = device.excused || parts.excused();
       if (one.role !== 'Primary' && !isExcused)
-        parts.report('S5', `${device.service} runs on node ${node}, where ${device.name} is ${one.role}`);
+        parts.report('S5', `${service} runs on node ${node}, where ${device.name} is ${one.role}`);
       if (one.data < device.written && one.disk !== 'Inconsistent' && !isExcused)
-        parts.report('S6', `${device.service} runs on node ${node} with an old copy of ${device.name}`);
+        parts.report('S6', `${service} runs on node ${node} with an old copy of ${device.name}`);
       // Without the peer's answer nothing is acknowledged.
       if (one.frozen || (device.connected && !reaches)) continue;
       device.written += 1;
@@ -286,16 +297,15 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, s
       changed();
       return false;
     },
-    isUsed: ({ service }, node) => parts.isActive(service, node),
+    isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => goOn(device, side(device, node)),
     isWritable: (service, node) =>
-      all.every((device) => device.service !== service || device.sides[node - 1]?.role === 'Primary'),
+      disksOf(service).every((device) => device.sides[node - 1]?.role === 'Primary'),
     demote(service, node) {
-      for (const device of all) if (device.service === service) side(device, node).role = 'Secondary';
+      for (const device of disksOf(service)) side(device, node).role = 'Secondary';
       changed();
     },
-    isInUse: (service, node) =>
-      all.some((device) => device.service === service && device.sides[node - 1]?.role === 'Primary'),
+    isInUse: (service, node) => disksOf(service).some((device) => device.sides[node - 1]?.role === 'Primary'),
     listen(node, line) {
       const listener = { node, line };
       listeners.add(listener);
@@ -313,9 +323,11 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, s
       }
     },
     wrong() {
-      for (const { name, sides, connected } of all) {
-        if (sides.every(({ role }) => role === 'Primary')) return `${name} is Primary on both nodes`;
-        if (sides.some(({ twoPrimaries }) => twoPrimaries)) return `${name} still allows two Primaries`;
+      for (const { name, sides, connected, shared } of all) {
+        if (!shared && sides.every(({ role }) => role === 'Primary'))
+          return `${name} is Primary on both nodes`;
+        if (!shared && sides.some(({ twoPrimaries }) => twoPrimaries))
+          return `${name} still allows two Primaries`;
         if (!connected) return `${name} is not connected`;
       }
       return undefined;

@@ -4,6 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -13,7 +14,7 @@ import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
 import { createCounter } from './counts.ts';
 import type { Wires } from './datagrams.ts';
 import { createDirectiveInvariants } from './directive-invariants.ts';
-import { createDrbdWorld } from './drbd.ts';
+import { createDrbdWorld, type DeviceUse } from './drbd.ts';
 import { drbdPrograms } from './drbd-tools.ts';
 import { meet, repair, settle } from './ending.ts';
 import { createFencingInvariants } from './fencing-invariants.ts';
@@ -404,16 +405,19 @@ function hasDrbd(node: number): boolean {
   return node <= 2;
 }
 
-/** Services by the DRBD resources that their guests stand on. */
-function devicesOf({ services, nodes }: ClusterConfig): ReadonlyMap<string, string> {
-  if (nodes.length < 2) return new Map();
-  return new Map(
-    services.flatMap((service) =>
-      startOrder(service)
-        .filter(({ type }) => type === 'drbd')
-        .map(({ name, attributes }) => [attributes['resource'] ?? name, service.id] as const),
-    ),
-  );
+/** The DRBD resources that services stand on. */
+function devicesOf({ services, nodes }: ClusterConfig): ReadonlyMap<string, DeviceUse> {
+  const uses = new Map<string, DeviceUse>();
+  if (nodes.length < 2) return uses;
+  for (const service of services) {
+    for (const { type, name, attributes } of startOrder(service)) {
+      if (type !== 'drbd') continue;
+      const resource = attributes['resource'] ?? name;
+      const shared = parseFlag(attributes['shared'] ?? '') === true;
+      uses.set(resource, { services: [...(uses.get(resource)?.services ?? []), service.id], shared });
+    }
+  }
+  return uses;
 }
 
 function explain(error: unknown): string {
