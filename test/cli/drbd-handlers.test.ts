@@ -1,6 +1,9 @@
 /** DRBD's handlers as DRBD calls them: an environment with nothing but its own variables, and exit codes that decide. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
+import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { serve, tempFolder } from '../control/serve.ts';
@@ -69,6 +72,32 @@ test('a daemon that comes back in time is asked again', async () => {
   const again = await serve({ at: first.socketPath });
   again.cluster.drbdOutcome = 'fenced';
   expect(await ran).toMatchObject({ code: 7 });
+});
+
+test('a link that flaps: the call before ends with 1, and those about other resources and peers wait on', async () => {
+  const first = await serve();
+  const { socketPath, cluster } = first;
+  cluster.drbdOutcome = undefined;
+  const calls: Promise<Ran>[] = [];
+  for (const env of [ENV_84, { ...ENV_84, DRBD_RESOURCE: 'r1' }, ENV_9, ENV_84]) {
+    calls.push(handler(socketPath, env, ['--timeout', '60']));
+    await until('the handler asks', () => cluster.told[calls.length - 1]);
+  }
+  const [earlier, ...others] = calls;
+  expect(await earlier).toMatchObject({ code: 1, stderr: expect.stringContaining('DRBD has asked again') });
+  await first.server.close();
+  (await serve({ at: socketPath })).cluster.drbdOutcome = 'fenced';
+  expect(await Promise.all(others)).toMatchObject([{ code: 7 }, { code: 7 }, { code: 7 }]);
+});
+
+test('a process that has the number of an earlier call is left alone', async () => {
+  const { socketPath } = await serve();
+  const other = spawn('sleep', ['600']);
+  const ended = once(other, 'exit');
+  await writeFile(`${dirname(socketPath)}/drbd-asking-r0@`, `${other.pid} 1\n`);
+  await handler(socketPath, ENV_84);
+  other.kill('SIGKILL');
+  expect(await ended).toEqual([null, 'SIGKILL']);
 });
 
 test('a daemon that hangs costs no more than the time', async () => {
