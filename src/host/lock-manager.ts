@@ -4,6 +4,7 @@
  */
 import { mkdir, readdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
@@ -27,6 +28,9 @@ const LINKS = '/dev/misc';
 /** Devices that come with the kernel's module, which may have been there before the rule; each lockspace brings one of its own. */
 const DEVICES = ['dlm-control', 'dlm-monitor', 'dlm_plock'];
 const LOAD_MS = 30_000;
+/** What `udevadm monitor` prints once it hears the kernel. */
+const LISTENS = 'KERNEL - ';
+const LOOK_AGAIN_MS = 20;
 /** Length of a sockaddr_storage, in which the kernel takes an address. */
 const ADDRESS_BYTES = 128;
 const [AF_INET, AF_INET6] = [2, 10];
@@ -196,8 +200,11 @@ async function holderOf(folder: string, commands: Commands): Promise<ProcessId |
   return { pid, startTicks };
 }
 
+/** Resolves when the holder hears the kernel, which tells of a mount only once: one that begins earlier would wait for ever. */
 async function hold(folder: string, log: string, commands: Commands): Promise<ProcessId> {
   const script = 'exec udevadm monitor --kernel --property --subsystem-match=dlm <"$0"';
+  const said = (): Promise<string> => readFile(log, 'utf8').catch(() => '');
+  const before = (await said()).length;
   const holder = await commands.launch({
     file: '/bin/sh',
     args: ['-c', script, MONITOR],
@@ -205,6 +212,9 @@ async function hold(folder: string, log: string, commands: Commands): Promise<Pr
     log,
   });
   await write(`${folder}/lockspace-holder`, `${holder.pid} ${holder.startTicks}`);
+  const end = performance.now() + LOAD_MS;
+  while (!(await said()).includes(LISTENS, before) && commands.alive(holder) && performance.now() < end)
+    await sleep(LOOK_AGAIN_MS);
   return holder;
 }
 

@@ -1,7 +1,9 @@
 /** What the kernel's lock manager says, as `udevadm monitor --property` prints it, and what it takes. */
+import { appendFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { addressOf, createEventReader } from '#src/host/lock-manager.ts';
-import type { LockspaceEvent } from '#src/host/ports.ts';
+import { addressOf, createEventReader, createLockManager } from '#src/host/lock-manager.ts';
+import type { Commands, LockspaceEvent } from '#src/host/ports.ts';
+import { tempFolder } from '../control/serve.ts';
 
 describe('an event of the kernel', () => {
   const read = (text: string): readonly LockspaceEvent[] => {
@@ -33,6 +35,36 @@ SEQNUM=${number}
   it('that is not complete yet waits for its end', () => {
     expect(read('ACTION=online\nLOCKSPACE=images\nSEQNUM=7')).toEqual([]);
   });
+});
+
+describe('the program that holds the lockspaces', () => {
+  const HEAD = 'monitor will print the received events for:\nKERNEL - the kernel uevent\n\n';
+
+  /** What a holder has come to when mounts may begin; it takes the step `then` when it is looked at for the third time. */
+  async function reached(then: 'listens' | 'has ended'): Promise<string> {
+    const folder = await tempFolder();
+    const log = `${folder}/lockspace-events`;
+    // Of the one before it.
+    appendFileSync(log, HEAD);
+    let [state, looks] = ['starts', 0];
+    const commands = {
+      launch: async () => ({ pid: 1, startTicks: 1 }),
+      follow: () => () => {},
+      alive() {
+        looks += 1;
+        if (looks === 3) state = then;
+        if (state === 'listens') appendFileSync(log, HEAD);
+        return state !== 'has ended';
+      },
+    } as unknown as Commands;
+    const ignore = (): void => {};
+    await createLockManager(commands).follow(folder, ignore, ignore);
+    return state;
+  }
+
+  it.each(['listens', 'has ended'] as const)('is waited for until it %s', async (then) =>
+    expect(await reached(then)).toBe(then),
+  );
 });
 
 describe('an address', () => {
