@@ -56,7 +56,8 @@ async function giveLocks(operation: Operation): Promise<string | undefined> {
   const given = await run('vgchange', '--lock-type', 'dlm', '--', group);
   // Its exit code tells nothing: 0 when lvmlockd refused, another one when another node was faster.
   if (!(await hasNone())) return undefined;
-  return `volume group "${group}" has no locks, and can't be given any: ${explainOutcome('vgchange', given, timeout / 3)}`;
+  const why = explainOutcome('vgchange', given, timeout / 3);
+  return `volume group "${group}" has no locks, and can't be given any: ${why}; its volumes must be active on no host: vgchange --activate n ${group}`;
 }
 
 /** lvmlockd keeps the lockspace of all groups, and a node that has one can't leave the cluster. */
