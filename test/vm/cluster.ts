@@ -119,9 +119,15 @@ export async function statusWhen(
   );
 }
 
+/** What a kernel says hundreds of times while a host of its lockspaces boots. */
+export const DLM_RETRIES = /dlm: (connecting to|node [0-9]+: socket error)/;
+
 /** The ends of all consoles, for a failure's message. */
 export async function lastConsoles(lab: VmLab, each = 6_000): Promise<string> {
-  const said = lab.nodes.map(async (node) => `--- ${node}\n${(await lab.console(node)).slice(-each)}`);
+  const said = lab.nodes.map(async (node) => {
+    const lines = (await lab.console(node)).split('\n').filter((line) => !DLM_RETRIES.test(line));
+    return `--- ${node}\n${lines.join('\n').slice(-each)}`;
+  });
   return (await Promise.all(said)).join('\n');
 }
 

@@ -11,6 +11,7 @@ import { until } from '#test/lab/until.ts';
 import {
   boot,
   createVmCluster,
+  DLM_RETRIES,
   lastConsoles,
   ownerOf,
   PATIENCE_MS,
@@ -79,7 +80,8 @@ export async function createDrbdGuest(
     later: true,
     ...kind.hardware,
     disks: [design.size],
-    files: await drbdFiles({ rate: '4M', patience: 60, shared: design.isShared }),
+    // As docs/drbd.md has it: longer than deadtime and a fence, shorter than a start may take.
+    files: await drbdFiles({ rate: '4M', patience: 80, shared: design.isShared }),
   });
   done('two hosts are made, with their disks, networks and BMCs');
   try {
@@ -202,11 +204,19 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
         const { stdout } = await lab.exec(node, [
           'sh',
           '-c',
-          'cat /proc/drbd; dmesg | grep -E "drbd|dlm|gfs2" | tail -60',
+          `cat /proc/drbd; dmesg | grep -E "drbd|dlm|gfs2" | grep -vE '${DLM_RETRIES.source}' | tail -60`,
         ]);
         return `--- ${node}\n${stdout}`;
       });
-      return `${await lastConsoles(lab)}\n${(await Promise.all(looks)).join('\n')}`;
+      const own = (await readFile(console, 'utf8'))
+        .split('\n')
+        .filter((line) => !/^TICK \w{8}\s*$/.test(line));
+      return [
+        await lastConsoles(lab),
+        ...(await Promise.all(looks)),
+        '--- the guest, without its ticks',
+        ...own,
+      ].join('\n');
     },
   };
   return guest;

@@ -4,10 +4,11 @@
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS, statusWhen } from './cluster.ts';
+import { PATIENCE_MS, statusWhen, together } from './cluster.ts';
 import { DESIGNS } from './designs.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
+import { pausesDuring, tellRecovery, writeOnce } from './pauses.ts';
 import { ordersOf, peerOf, tellStories } from './stories.ts';
 
 export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
@@ -27,9 +28,13 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
 
   const shell = (node: string, script: string): Promise<string> =>
     lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+  /** Resolves with the checksum of what the host has written. It has the lock of its file `.held`, too. */
   const write = (node: string): Promise<string> =>
-    shell(node, `date >>/images/${node}.log && sync /images/${node}.log && md5sum /images/${node}.log`);
-  /** How often that host's kernel has replayed the journal of the other one. */
+    shell(
+      node,
+      `cd /images && date | tee -a ${node}.log >${node}.held && sync ${node}.* && md5sum $PWD/${node}.log`,
+    );
+  /** How often that host's kernel has replayed a journal. */
   const replays = async (node: string): Promise<number> =>
     [...(await shell(node, 'dmesg')).matchAll(/jid=\d+: Journal replayed in/g)].length;
 
@@ -62,6 +67,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     const peer = peerOf(host);
     const [before, sum] = [await replays(peer), await write(host)];
     await lab.kill(host);
+    await tellRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
     await guest.runsOn(peer);
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(await guest.starts()).toBe(starts + 1);
@@ -69,6 +75,21 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
     await guest.returned(host);
     await whole(peer);
+  });
+
+  test('its host is reset: the file system goes on with what that host had written, which mounts it again', async () => {
+    const [reached, host, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
+    const peer = peerOf(host);
+    const [before, sum] = [await replays(peer), await write(host)];
+    await lab.reset(host);
+    // Whether the host is back first or fenced first, that is over then.
+    await tellRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
+    expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
+    await guest.returned(host);
+    await whole(await guest.place());
+    expect(await guest.ticks()).toBeGreaterThan(reached);
+    expect(await guest.starts()).toBe(starts + 1);
+    expect(await replays(peer)).toBe(before + 1);
   });
 
   test('the replication cable is cut: one host is fenced, once, and the guest goes on', async () => {
@@ -96,7 +117,12 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
 
   test('the daemons restart, then die: the file system stays mounted, and nobody is fenced', async () => {
     const [starts, before] = [await guest.starts(), await ordersOf(lab)];
-    for (const node of lab.nodes) await shell(node, 'systemctl restart picket');
+    for (const node of lab.nodes) {
+      await pausesDuring(lab, `systemctl restart picket on ${node}`, async () => {
+        await shell(node, 'systemctl restart picket');
+        await together(lab);
+      });
+    }
     await whole(await guest.place());
     await Promise.all(lab.nodes.map((node) => shell(node, 'systemctl kill -s KILL picket')));
     await until(
@@ -126,6 +152,38 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     }
     expect(await guest.starts()).toBe(starts);
     expect(await ordersOf(lab)).toEqual(before);
+  });
+
+  /** Types the command as soon as the host's status names it, and answers its question with yes. */
+  async function followAdvice(node: string, command: string): Promise<void> {
+    await statusWhen(lab, node, `advice: ${command}`, (status) => JSON.stringify(status).includes(command));
+    const { stdout } = await lab.exec(node, ['picket', 'status'], { timeout: PATIENCE_MS });
+    console.log(`${stdout}\n${await shell(node, `${command} --yes 2>&1`)}`);
+    expect.soft(stdout).toContain(command);
+  }
+
+  test('a blackout, and one host is back alone: after what status advises it has all that both had written', async () => {
+    const [reached, peer, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
+    const host = peerOf(peer);
+    const sums = (await write('n1')) + (await write('n2'));
+    // Else the host that is back would switch the other one on.
+    await lab.setStuck(peer, true);
+    await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
+    await lab.powerOn(host);
+    guest.boots[host] = await lab.reach(host, guest.boots[host]);
+    await followAdvice(host, `picket confirm-down ${peer}`);
+    expect(await guest.starts()).toBe(starts);
+    await followAdvice(host, `picket drbd use-data r0 ${host}`);
+    await guest.runsOn(host);
+    expect(await guest.ticks()).toBeGreaterThan(reached);
+    expect(await shell(host, 'md5sum /images/n1.log /images/n2.log')).toBe(sums);
+    await lab.setStuck(peer, false);
+    await lab.powerOn(peer);
+    await guest.returned(peer);
+    await whole(host);
+    expect(await guest.starts()).toBe(starts + 1);
+    // Its own journal, and that of the other one.
+    expect(await replays(host)).toBe(2);
   });
 
   test('GFS2 withdraws on its host: the guest starts on the other one, which resets the host', async () => {

@@ -86,11 +86,14 @@ export interface ConsoleLine {
 
 /**
  * All whole lines of a console, oldest first. A line that two hosts wrote parts of (the guest moved in the middle of it) is
- * left out, unless it tells of a double: that word counts wherever it stands.
+ * left out, unless it tells of a double: that word counts wherever it stands. So does a boot behind a line that a loss of
+ * power has cut short.
  */
 export function readConsole(text: string): readonly ConsoleLine[] {
   return text.split('\n').flatMap((line): readonly ConsoleLine[] => {
-    const found = /^(UP|TICK|IO-ERROR|POWER-BUTTON|SPLIT-BRAIN) ([0-9A-F]{8})$/.exec(line.trim());
+    const found = /^(UP|TICK|IO-ERROR|POWER-BUTTON|SPLIT-BRAIN) ([0-9A-F]{8})$/.exec(
+      line.trim().replace(/^.+(?=UP )/, ''),
+    );
     if (found !== null) {
       const [, word, count = ''] = found;
       return [{ word: word as ConsoleLine['word'], count: Number.parseInt(count, 16) }];
