@@ -18,6 +18,7 @@ import { withForeignFields } from '#src/cluster/ledger/kept-fields.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import type { RunningMigrations } from '#src/cluster/services/running-migrations.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { bmcTimerReader } from '#src/fencing/agents/ipmi/watchdog.ts';
 import { startFence } from '#src/fencing/fencer.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { showEpoch } from '#src/membership/epoch.ts';
@@ -68,6 +69,7 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
     agreement.replicate(counted(withForeignFields(agreement.ledger, values), ordered));
   const confirmed = (): Promise<void> | undefined => membership.stallCheck.confirmed();
   const commands = confirmedCommands(ports.commands, confirmed);
+  const fencerPorts = { ...ports, commands, confirmed, log, catalog };
   const configCoordinator = configManager.lead(view, {
     services: () => coordinator.services,
     submit,
@@ -87,17 +89,11 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
       return rpc.order(view, node, service, operation, target);
     },
     saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),
-    startFence: (request, observer) =>
-      startFence(request, { ...ports, commands, confirmed, log, catalog }, observer),
+    startFence: (request, observer) => startFence(request, fencerPorts, observer),
     powerOn: (request, method) =>
       // A node that is recorded as fenced gets its power back, whatever becomes of the view.
-      powerOnOnce(
-        request,
-        method,
-        { ...ports, commands, confirmed, log, catalog },
-        new AbortController().signal,
-      ),
-    readBmcTimer: parts.node.readBmcTimer,
+      powerOnOnce(request, method, fencerPorts, new AbortController().signal),
+    readBmcTimer: parts.node.readBmcTimer ?? bmcTimerReader(fencerPorts),
     agentsGone: parts.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,

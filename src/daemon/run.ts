@@ -99,7 +99,6 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
     initial: state,
     agents,
     catalog: createAgentCatalog({ commands, clock, log }),
-    readBmcTimer: async () => undefined,
     events,
     runFolder: options.run,
     guestsFolder: `${options.state}/guests`,

@@ -48,10 +48,15 @@ export interface Duel {
   cut(how: Cut): Promise<Outcome>;
   /** The network is well again, the loser boots; resolves when both are members. */
   heal(outcome: Outcome): Promise<void>;
+  /** Resolves when both are members, and everything runs. */
+  together(): Promise<void>;
   runs(): Promise<readonly Run[]>;
   logs(): Promise<string>;
   destroy(): Promise<void>;
 }
+
+/** With `watchdogMs` each daemon feeds the watchdog of its BMC. */
+type Fencing = Pick<LabCluster, 'fence' | 'fenceDaemon' | 'watchdogMs'>;
 
 const PATIENCE_MS = 60_000;
 /** Between two looks at a daemon: it is not the daemon that is tested under load here. */
@@ -59,8 +64,9 @@ const LOOK_MS = 50;
 const SERVICES = ['a', 'b'] as const;
 
 /** Builds the lab and boots both; resolves when they are members. Rejects leaving nothing behind. */
-export async function createDuel(fencing: Pick<LabCluster, 'fence' | 'fenceDaemon'>): Promise<Duel> {
-  const lab = await createLab({ password: PASSWORD });
+export async function createDuel(fencing: Fencing): Promise<Duel> {
+  const { watchdogMs } = fencing;
+  const lab = await createLab({ password: PASSWORD, ...(watchdogMs && { smallBmc: { watchdogMs } }) });
   try {
     await install(lab, fencing);
     const duel = assemble(lab);
@@ -74,7 +80,7 @@ export async function createDuel(fencing: Pick<LabCluster, 'fence' | 'fenceDaemo
   }
 }
 
-async function install(lab: Lab, fencing: Pick<LabCluster, 'fence' | 'fenceDaemon'>): Promise<void> {
+async function install(lab: Lab, fencing: Fencing): Promise<void> {
   const { shared } = lab;
   await writeKey(lab);
   await cp(join(import.meta.dirname, 'witness.py'), `${shared}/witness.py`);
@@ -91,7 +97,10 @@ async function install(lab: Lab, fencing: Pick<LabCluster, 'fence' | 'fenceDaemo
     rm: `  <rm auto_failback="off">\n${services.join('\n')}\n  </rm>`,
     ...fencing,
   });
-  for (const node of lab.nodes) await lab.install(node, `exec ${picketd(lab, node)}\n`);
+  for (const node of lab.nodes) {
+    const watchdog = fencing.watchdogMs === undefined ? '' : ` --watchdog ${lab.watchdogFile(node)}`;
+    await lab.install(node, `exec ${picketd(lab, node)}${watchdog}\n`);
+  }
 }
 
 const statusOf = async (lab: Lab, node: string): Promise<StatusDocument | undefined> => {
@@ -203,6 +212,7 @@ function assemble(lab: Lab): Duel {
       await lab.boot(loser);
       await together(lab);
     },
+    together: () => together(lab),
     runs: async () => readRuns(await readFile(`${lab.shared}/witnessed.log`, 'utf8')),
     logs: () => lastOutput(lab, 40_000),
     destroy: () => lab.destroy(),

@@ -3,7 +3,9 @@
  * with everything; the other comes back and joins; no service ever runs twice.
  */
 import { expect, test } from 'vitest';
+import { type Events, followEvents } from '#test/lab/control.ts';
 import { labMissing } from '#test/lab/lab.ts';
+import { SOCKET } from '#test/lab/picket.ts';
 import { thorough } from '#test/thorough.ts';
 import { type Cut, createDuel, type Duel, type Owners } from './duel.ts';
 import { IPMI, IPMILAN, powerOrders } from './fence-story.ts';
@@ -106,3 +108,36 @@ test.skipIf(missing).concurrent.each([
     }
   },
 );
+
+test
+  .skipIf(missing)
+  .concurrent(
+    'where BMCs show their watchdogs a living node keeps its turn, and a dead one is not waited for',
+    { timeout: 900_000 },
+    async () => {
+      const duel = await createDuel({ fence: { agent: IPMI.agent }, watchdogMs: 60_000 });
+      const { lab } = duel;
+      let events: Events | undefined;
+      try {
+        await duel.place({ a: 'n1', b: 'n1' });
+        events = followEvents(await lab.inside('n2', SOCKET));
+        await lab.kill('n1');
+        await events.wait('the fence', ({ name }) => name === 'fence.succeeded');
+        const told = events.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
+        expect(told.slice(0, 4)).toEqual([
+          'fence.started',
+          'fence.waiting',
+          'fence.delay-skipped',
+          'fence.shot',
+        ]);
+        await duel.together();
+        expect(new Set(await play(duel, thorough ? 20 : 2, 4))).toEqual(new Set(['n1', 'n2']));
+      } catch (error) {
+        console.error(await duel.logs());
+        throw error;
+      } finally {
+        events?.close();
+        await duel.destroy();
+      }
+    },
+  );

@@ -29,6 +29,8 @@ export interface LabCluster {
   readonly methods?: (node: string) => readonly GeneratedMethod[];
   /** The element <fence_daemon>. */
   readonly fenceDaemon?: string;
+  /** Timeout of <watchdog>; the daemons need `--watchdog`. */
+  readonly watchdogMs?: number;
   /** As the nodes see it; without it, the one that `writeKey` wrote. */
   readonly keyFile?: string;
 }
@@ -73,7 +75,7 @@ export function clusterText(lab: Lab, cluster: LabCluster): string {
     port: 694,
     timing,
     fenceDaemon: cluster.fenceDaemon ?? '<fence_daemon fence_loop_limit="0"/>',
-    rm,
+    rm: cluster.watchdogMs === undefined ? rm : `  <watchdog timeout="${cluster.watchdogMs}ms"/>\n${rm}`,
     nodes: lab.nodes.map((node) => ({
       name: node,
       ips: [lab.address(node, 'lan0'), lab.address(node, 'lan1')],

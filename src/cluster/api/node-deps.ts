@@ -40,7 +40,8 @@ export interface NodeDeps {
   readonly initial: DurableState;
   readonly agents: AgentRegistry;
   readonly catalog: AgentCatalog;
-  readonly readBmcTimer: ReadBmcTimer;
+  /** How the watchdog timer of another node's BMC is read; absent: by IPMI. */
+  readonly readBmcTimer?: ReadBmcTimer;
   readonly events: EventLog;
   readonly runFolder: string;
   /** Folder for data about guests that survives a reboot; absent where nothing is kept. */
