@@ -77,7 +77,8 @@ const programs = (lab: Lab): Readonly<Record<string, string>> => ({
   picket: `exec ${PICKET_HOME}/bin/picket "$@"`,
   systemctl: `case "$*" in
   "restart picket") kill "$(cat /run/picketd.pid)" ;;
-  "stop picket") touch /run/held; kill "$(cat /run/picketd.pid)" ;;
+  "stop picket") touch /run/held; pid=$(cat /run/picketd.pid); kill "$pid"
+    while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done ;;
   "start picket") rm -f /run/held ;;
   *) exit 1 ;;
 esac`,

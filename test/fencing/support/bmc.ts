@@ -150,7 +150,7 @@ case $1 in
     shift
     for name; do
       case $name in
-        power) echo "power:$(cat ${dir}/power)" ;;
+        power) read -r on <${dir}/power; echo "power:$on" ;;
         boot) echo boot:none ;;
         identify) echo identify:0 ;;
       esac

@@ -1,0 +1,26 @@
+/** Real daemons and the BMC of a node that is late: the other one logs in, and leaves again when the node is back. */
+import { expect, test } from 'vitest';
+import { smallBmc } from '#test/fencing/support/small-bmc.ts';
+import { createCluster } from './harness.ts';
+import { PATIENT } from './settings.ts';
+
+const SOON = { timeout: 10_000 };
+
+test.each([
+  ['a member', 'n2'],
+  ['the coordinator', 'n1'],
+])('%s is late', async (_, name) => {
+  const bmc = await smallBmc();
+  const login = Object.entries(bmc.ipmi().attributes).map(([key, value]) => `${key}="${value}"`);
+  const device = [
+    new RegExp(`agent="[^"]*" plug="${name}"`),
+    `agent="fence_ipmi" ${login.join(' ')}`,
+  ] as const;
+  const cluster = await createCluster({ heartbeat: PATIENT, spoil: [device] });
+  const late = (await cluster.startPair()).find(({ node }) => node === name);
+  late?.signal('SIGSTOP');
+  await expect.poll(() => bmc.sessions(), SOON).toBe(2);
+  late?.signal('SIGCONT');
+  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+  expect(bmc.chassis.orders).toEqual([]);
+});
