@@ -1,8 +1,6 @@
 /** Reads the watchdog timer of a BMC over the network: it shows how long ago the BMC's host has fed it. */
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentAnswer, AgentPorts } from '#src/fencing/agents/answer.ts';
-import { fenceDevices } from '#src/fencing/agents/device-list.ts';
-import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Failed, failed } from './answer.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
@@ -14,20 +12,6 @@ type Timer = { readonly kind: 'watchdog' } & WatchdogTimer;
 
 /** The BMC has looked at its timer within the `ms` that the call took. */
 export type WatchdogReading = (Timer & { readonly ms: Millis }) | Extract<AgentAnswer, { kind: 'failed' }>;
-
-/** Use of a timer that the host's operating system has set, and not its firmware or boot loader. */
-const BY_THE_SYSTEM = 4;
-
-/** Reads by the first fence_ipmi among a node's fence devices. */
-export function bmcTimerReader(ports: AgentPorts): ReadBmcTimer {
-  return async (node, cancel) => {
-    const bmc = fenceDevices(node).find(({ device }) => device.agent === IPMI_AGENT);
-    const reading = bmc && (await readBmcWatchdog(ports, bmc.device, cancel));
-    return reading?.kind === 'watchdog' && reading.running && reading.use === BY_THE_SYSTEM
-      ? reading
-      : undefined;
-  };
-}
 
 /**
  * Fails at once for another agent than fence_ipmi, and where that goes through ipmitool. Uses a kept session where there
