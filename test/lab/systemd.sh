@@ -9,6 +9,8 @@ lab=$1 node=$2
 dir=$lab/nodes/$node
 cgroup=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)/$(cat "$lab/prefix")$node
 if [ "$3" = clean ]; then
+  # Where `ip netns exec` hides /sys, as for a BMC, this is a plain folder, and would be waited for in vain.
+  rm -f "$cgroup/cgroup.procs" 2>/dev/null || true
   # They are free as soon as the kernel has ended the last of their processes.
   for _ in $(seq 100); do
     [ -d "$cgroup" ] || break
