@@ -90,9 +90,12 @@ test.skipIf(packages === undefined)(
     expect(await hosts.shell('n1', look)).toBe(before);
     // The other host joins from its side, too.
     await hosts.shell('n2', 'rm -r /etc/picket');
-    expect(await run('n2', `picket init --node ${hosts.lab.address('n1', 'lan0')}`)).toContain(
+    expect(await run('n2', `picket init --node ${hosts.lab.address('n1', 'lan0')} --start`)).toContain(
       'n1 has a /etc/picket/cluster.xml already: this host gets the same',
     );
+    // The cluster that it has started knows that the fence devices were tried.
+    const { nodes } = await hosts.status('n2');
+    expect(nodes.map(({ fencing }) => fencing?.proven?.by)).toEqual(['test', 'test']);
   },
 );
 

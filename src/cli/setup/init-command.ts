@@ -61,6 +61,9 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const fences = await testFences(plan, picket);
   if (fences.length > 0) say(columns(pathRows(fences, palette()), width(), 0).join('\n'));
   const started = await startAll(options, plan, ports);
+  // Only a cluster remembers a test: without this one, its status would ask for what was just done.
+  const isTogether = started.nodes.length === plan.config.nodes.length;
+  if (started.areNew && isTogether && fences.every(({ ok }) => ok)) await testFences(plan, picket);
   const isWell =
     plan.missing.length === 0 &&
     started.problems.length === 0 &&
@@ -126,7 +129,11 @@ async function startAll(
   options: InitOptions,
   { hosts }: Plan,
   { asker }: SetupPorts,
-): Promise<{ readonly nodes: readonly string[]; readonly problems: readonly string[] }> {
+): Promise<{
+  readonly nodes: readonly string[];
+  readonly problems: readonly string[];
+  readonly areNew: boolean;
+}> {
   const running = hosts.filter(({ look }) => look?.picket === 'running').map(({ name }) => name);
   const idle = hosts.filter(({ shell, look }) => shell !== undefined && look?.picket === 'installed');
   const names = listed(idle.map(({ name }) => name));
@@ -136,10 +143,11 @@ async function startAll(
       (options.start === undefined &&
         asker !== undefined &&
         (await agrees(asker, `Start Picket on ${names} now, and at each boot`, true))));
-  if (!isWanted) return { nodes: running, problems: [] };
+  if (!isWanted) return { nodes: running, problems: [], areNew: false };
   const problems = (await Promise.all(idle.map(start))).filter((why) => why !== undefined);
   if (problems.length === 0) await meet(hosts.length);
-  return { nodes: problems.length === 0 ? [...running, ...idle.map(({ name }) => name)] : running, problems };
+  const areNew = problems.length === 0;
+  return { nodes: areNew ? [...running, ...idle.map(({ name }) => name)] : running, problems, areNew };
 }
 
 /** Waits until the nodes are in one view, so that the next command finds a cluster. */
