@@ -1,11 +1,13 @@
 /** How a node that is away joins again: the same words in status, `picket why` and warnings. Pure. */
 import { type Advice, advise } from './advise.ts';
-import { startDaemon } from './picket.ts';
+import { picket, startDaemon } from './picket.ts';
 
 /** `boots`: it was fenced, or reboots, and nobody has to type anything there. */
 export function wayBack(node: string, boots: boolean): Advice {
   const start = startDaemon(node);
+  // From here a host that is off, one whose picketd does not start and one whose packets get lost look the same.
+  const look = { ...picket('status'), on: node };
   return boots
-    ? advise`it joins by itself once it has booted (if not, on ${node}: ${start}; if that runs, look at the cables, the switch and firewalls between)`
-    : advise`to bring it back, on ${node}: ${start}`;
+    ? advise`it joins by itself once it has booted. If it does not, nothing of it arrives here (no power, no picketd, or links that are cut or pass one way). On ${node}, ${look} says which`
+    : advise`to bring it back, on ${node}: ${start} (if that fails, ${look} there says why)`;
 }

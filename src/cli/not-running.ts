@@ -1,7 +1,14 @@
 /** Why no daemon runs here, as far as this host's files show it. */
+import { largeFiles } from '#src/advice/large-files.ts';
 import { commandLine } from '#src/advice/step.ts';
 import { ControlError } from '#src/control/client-error.ts';
 import { createClock } from '#src/host/clock.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { DiskFacts } from '#src/inspect/host-facts.ts';
+
+const MEBIBYTE = 1024 * 1024;
+/** What takes more than this part of a disk is worth a look. */
+const LARGE_PART = 0.04;
 
 /** The error, or one that also says what keeps picketd from starting: started as it is, it would end again. */
 export async function withCause(error: unknown): Promise<unknown> {
@@ -17,8 +24,19 @@ export async function withCause(error: unknown): Promise<unknown> {
   const [first] = before.filter(
     ({ area, severity }) => severity === 'error' && (area === 'cluster.xml' || area === 'key file'),
   );
-  if (first === undefined) return error;
+  if (first === undefined) {
+    const { hostHere } = await import('./doctor/host.ts');
+    return withFullDisk(error, (await hostHere(createFiles())).disk);
+  }
   const mend = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
   const message = `picketd is not running on this host, and can't start: ${first.text}: ${mend}; journalctl -u picket has more`;
+  return new ControlError(error.kind, message, error.problem, error.code);
+}
+
+/** picketd stores that it starts before it does anything else. */
+export function withFullDisk(error: ControlError, disk: DiskFacts | undefined): ControlError {
+  if (disk === undefined || disk.free >= MEBIBYTE) return error;
+  const find = largeFiles({ mount: disk.mount, large: Math.ceil((disk.size * LARGE_PART) / MEBIBYTE) });
+  const message = `picketd is not running on this host, and the disk under ${disk.path} is full: it can't start without room there. What takes most of it: ${commandLine(find)}; make room, then: systemctl start picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }

@@ -45,20 +45,34 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
 
   for (const op of OPERATIONS) {
     test
-      .command(`${op} <file> <service>`)
+      .command(`${op} [file] [service]`)
+      .usage('[options] [file] <service>')
       .description(SUMMARIES[op])
       .option('--json', 'print JSON')
       .option('--run <folder>', 'where agents keep their state (default /run/picket)')
       .option('--node <name>', "this node's name for the agents (default: the host's)")
-      .addHelpText('after', `\nExample:\n  picket test ${op} ./cluster.xml service:web`)
-      .action(async (file: string, service: string, options: TestRunOptions, command: Command) => {
-        const { testRun } = await import('./test-run.ts');
-        const { socket } = command.optsWithGlobals<{ readonly socket?: string }>();
-        if (options.run !== undefined && !options.run.startsWith('/'))
-          throw new CliError('--run takes an absolute path', 2);
-        const client = createControlClient(socketPath(socket));
-        ended(await told(options, () => testRun(op, file, service, { ...options, client })));
-      });
+      .addHelpText(
+        'after',
+        `\nWithout a file: by the cluster.xml that is in force.\n\nExample:\n  picket test ${op} ./cluster.xml service:web`,
+      )
+      .action(
+        async (
+          first: string | undefined,
+          second: string | undefined,
+          options: TestRunOptions,
+          command: Command,
+        ) => {
+          const [file, service] = second === undefined ? [undefined, first] : [first, second];
+          if (service === undefined)
+            throw new CliError(`name a service: picket test ${op} [FILE] SERVICE`, 2);
+          const { testRun } = await import('./test-run.ts');
+          const { socket } = command.optsWithGlobals<{ readonly socket?: string }>();
+          if (options.run !== undefined && !options.run.startsWith('/'))
+            throw new CliError('--run takes an absolute path', 2);
+          const client = createControlClient(socketPath(socket));
+          ended(await told(options, () => testRun(op, file, service, { ...options, client })));
+        },
+      );
   }
 }
 

@@ -6,6 +6,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { serviceNear } from '#src/config/no-service.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { suggestion } from '#src/config/suggest.ts';
+import type { ControlClient } from '#src/control/client.ts';
 import type { Files } from '#src/host/ports.ts';
 import { readConfig } from './given-file.ts';
 import { CliError } from './run.ts';
@@ -34,7 +35,7 @@ export function findService(
   path: string,
   here?: string,
 ): ServiceConfig {
-  const id = wanted.includes(':') ? wanted : `service:${wanted}`;
+  const id = idOf(wanted);
   const instances = services.filter(({ instanceOf }) => instanceOf === id);
   const found =
     services.find((service) => service.id === id) ??
@@ -45,4 +46,29 @@ export function findService(
   const ids = services.map((service) => service.id);
   const others = ids.length === 0 ? 'it has no services at all' : suggestion(id, ids);
   throw new CliError(`${path} has no ${id} (${near === undefined ? others : `did you mean "${near}"?`})`);
+}
+
+/**
+ * The daemon's own copy of the version by which that service was started: this host's cluster.xml may be somebody's draft, and a
+ * service that could not be stopped has not followed a change.
+ */
+export async function fileInForce(
+  client: Pick<ControlClient, 'config' | 'configHistory'>,
+  files: Files,
+  wanted: string,
+): Promise<string> {
+  const { stored, changing, version } = await client.config();
+  if (stored === undefined)
+    throw new CliError('this picketd does not say where it keeps cluster.xml: name a file');
+  const id = idOf(wanted);
+  if (!changing.includes(id)) return stored;
+  const before = (await client.configHistory()).find((one) => one.version < version);
+  const earlier = before && (await client.config(before.version)).stored;
+  if (earlier === undefined) return stored;
+  const { services } = await readTestFile(files, earlier);
+  return services.some((service) => service.id === id) ? earlier : stored;
+}
+
+function idOf(wanted: string): string {
+  return wanted.includes(':') ? wanted : `service:${wanted}`;
 }

@@ -21,7 +21,7 @@ import { lookAt, startTree, stopTree } from '#src/resources/node/tree-runner.ts'
 import { readHostname } from './hostname.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';
-import { findService, readTestFile } from './test-file.ts';
+import { fileInForce, findService, readTestFile } from './test-file.ts';
 import type { TestOperation } from './test-noop.ts';
 
 export interface TestRunOptions {
@@ -34,14 +34,15 @@ export interface TestRunOptions {
 
 export const RUN_FOLDER = '/run/picket';
 
-/** Exit code 0 when it is as wanted now (for status: everything runs), else 1. */
+/** Without a file by the version in force. Exit code 0 when it is as wanted now (for status: everything runs), else 1. */
 export async function testRun(
   op: TestOperation,
-  path: string,
+  given: string | undefined,
   wanted: string,
   options: TestRunOptions & { readonly client: ControlClient },
 ): Promise<number> {
   const files = createFiles();
+  const path = given ?? (await fileInForce(options.client, files, wanted));
   const file = await readTestFile(files, path, true);
   const node = options.node ?? (await thisNode(files, file.nodes));
   const service = findService(file, wanted, path, node);

@@ -42,7 +42,7 @@ import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { isToldNow, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
-import { plain, toldByOthers } from '#src/cluster/status/warnings.ts';
+import { plain, toldByOthers, untold } from '#src/cluster/status/warnings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
@@ -256,12 +256,10 @@ export function createWatches(deps: WatchesDeps): Watches {
     silence: () => silenceOf(config().heartbeat),
   });
 
-  /** Whether the node that a warning is about does not say the same itself. */
-  function isUntold({ text }: Warning): boolean {
+  /** What the other members have found wrong with themselves. */
+  function told(): readonly Warning[] {
     const view = deps.membership().agreement.activeView;
-    const told = toldByOthers({ config: config(), self, view, ledger: ledger() });
-    const [beginning = ''] = text.split(':');
-    return !told.some((one) => one.text.startsWith(beginning));
+    return toldByOthers({ config: config(), self, view, ledger: ledger() });
   }
 
   /** Links on which this node hears nobody, whoever sends, and why. */
@@ -349,7 +347,7 @@ export function createWatches(deps: WatchesDeps): Watches {
         deadtime: config().heartbeat.deadtime,
         wall: clock.wall(),
       }),
-      ...restarts.warnings().filter(isUntold),
+      ...untold(restarts.warnings(), told()),
       ...notifier.warnings().map(plain),
     ],
     sinceOf: own.sinceOf,

@@ -32,6 +32,8 @@ export interface NodeStatusParts {
   readonly departure: Pick<Departure, 'leaving' | 'waits'>;
   /** When the node started, monotonic ms. */
   readonly startedAt: Millis;
+  /** When its last view ended, monotonic ms; undefined before the first one has. */
+  readonly viewEndedAt: Millis | undefined;
   readonly warnings: readonly Warning[];
   readonly degraded: readonly Degraded[];
   /** Operators' commands that are not done yet. */
@@ -95,6 +97,7 @@ export function nodeStatus(parts: NodeStatusParts): StatusDocument {
     peers: membership.peers(),
     ...parts.watches.sight(),
     unbound: membership.unbound,
+    viewEnded: parts.viewEndedAt === undefined ? undefined : Math.round(wallOf(parts.viewEndedAt)),
     startUp: { decision: waiting.decision, since: wallOf(parts.startedAt) },
     unplaced: (service) => parts.coordinator?.services.unplaced(service),
     keptByStandby: parts.coordinator?.services.keptByStandby,

@@ -98,6 +98,7 @@ export class Node implements ClusterControl {
   #merged: Merged = { ledger: new Map(), doubts: [], before: new Map() };
   readonly #warnings = new Map<string, Warning>();
   #startedAt: Millis = 0;
+  #viewEndedAt: Millis | undefined;
 
   constructor(deps: NodeDeps) {
     const { self, incarnation, config, ports, log } = deps;
@@ -318,7 +319,7 @@ export class Node implements ClusterControl {
       ...{ configManager: this.#configManager, drbd: this.drbd, lockspaces: this.#lockspaces },
       ...{ watches: this.#watches, migrations: this.#migrations, fenceTimes: this.#fenceTimes },
       warnings: [...this.#warnings.values(), ...this.#local.warnings().map(plain)],
-      degraded: this.#local.degraded(),
+      ...{ degraded: this.#local.degraded(), viewEndedAt: this.#viewEndedAt },
     });
   }
 
@@ -408,6 +409,7 @@ export class Node implements ClusterControl {
   }
 
   #viewEnded(): void {
+    this.#viewEndedAt = this.#deps.ports.clock.now();
     this.#quorum.viewChanged();
     this.#configManager.viewEnded();
     this.#watches.unfence.viewEnded();

@@ -143,6 +143,10 @@ export const CONFIG_SCHEMAS = {
     text,
     file: orNull(object({ path: text, ...NAMED })),
     changing: texts,
+    stored: {
+      type: 'string',
+      description: 'Where the node keeps the text with its passwords, for root alone',
+    },
   }),
   ConfigVersion: object({ ...NAMED, at: wallMs, ...RECORD, inUse: flag }),
   ConfigDiff: object({

@@ -140,6 +140,7 @@ export const SCHEMAS = {
       at: wallMs,
       state: oneOf('joining', 'member', 'leaving'),
       view: { oneOf: [VIEW, { type: 'null' }] },
+      viewEnded: { ...wallMs, description: 'Without a view: when the last one ended' },
       nodes: list(ref('NodeStatus')),
       services: list(ref('ServiceStatus')),
       fences: list(ref('FenceStatus')),
@@ -169,7 +170,7 @@ export const SCHEMAS = {
     },
     [
       ...['configDigest', 'degraded', 'lastFailover', 'advice', 'lockspaces', 'witness', 'locked'],
-      ...['eventsAfter', 'maintenance', 'timing'],
+      ...['eventsAfter', 'maintenance', 'timing', 'viewEnded'],
     ],
   ),
   WitnessStatus: object({
@@ -276,10 +277,18 @@ export const SCHEMAS = {
     },
     ['hostAnswered', 'hostSilent', 'mute', 'deaf', 'foundOff', 'confirmed', 'why'],
   ),
-  Wait: object({ what: text, service: text, since: wallMs, until: wallMsOrNull, ends: text, steps: STEPS }, [
-    'service',
-    'steps',
-  ]),
+  Wait: object(
+    {
+      what: text,
+      service: text,
+      since: wallMs,
+      until: wallMsOrNull,
+      retries: { ...flag, description: 'At `until` it is tried again, which may fail as well' },
+      ends: text,
+      steps: STEPS,
+    },
+    ['service', 'retries', 'steps'],
+  ),
   Step: object(
     {
       command: { ...list(text), description: 'Program and arguments, as typed' },

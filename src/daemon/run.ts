@@ -1,7 +1,7 @@
 /** The daemon's life: assemble the node, join, serve operators and systemd, and leave. */
 import { hostname } from 'node:os';
 import { type Advice, advise } from '#src/advice/advise.ts';
-import type { Step } from '#src/advice/step.ts';
+import { largeFiles } from '#src/advice/large-files.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { keepLogsSmall } from '#src/agents/process-log.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -248,11 +248,8 @@ async function tellRestarts(host: Host, node: Node, name: string, state: string)
 
 function diskWarning(name: string, { path, full }: DurableFolder, scant: Scarcity | undefined): Advice {
   const how = full || scant?.full === true ? 'full' : 'nearly full';
-  const find: Step = {
-    command: ['du', '-xah', `--threshold=${scant?.large ?? 1}M`, scant?.mount ?? path],
-    on: name,
-  };
-  return advise`the disk under ${path} is ${how}: make room there, or the node is fenced when it has to store something. What takes most of it, often the log of a service, is shown on ${name} by: ${find}`;
+  const find = { ...largeFiles(scant ?? { mount: path, large: 1 }), on: name };
+  return advise`the disk under ${path} is ${how}: make room on ${name}, or the node is fenced when it has to store something. What takes most of it, often the log of a service, is shown on ${name} by: ${find}`;
 }
 
 function statusLine(node: Node): string {

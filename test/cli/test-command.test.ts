@@ -211,6 +211,29 @@ describe('the real thing', () => {
     expect((await run('start')).stderr).toContain('is in charge of service:web (failed');
   });
 
+  test('without a file it goes by the version in force, or by the one that a service has not left yet', async () => {
+    const named = (name: string) =>
+      fileWith(`<service name="web"><process name="${name}" command="true"/></service>`);
+    const [before, now] = [await named('before'), await named('now')];
+    const failed = { ...service('service:web'), state: 'failed' } as const;
+    const cluster = memoryCluster(healthy({ services: [failed] }));
+    const [document, [entry]] = [await cluster.config(undefined), await cluster.configHistory()];
+    if (document === undefined || entry === undefined) throw new Error('no version is in force');
+    let changing: readonly string[] = [];
+    const daemon = await serve({
+      cluster: {
+        ...cluster,
+        config: (version) => Promise.resolve({ ...document, changing, stored: version === 8 ? before : now }),
+        configHistory: () => Promise.resolve([entry, { ...entry, version: 8, inUse: false }]),
+      },
+    });
+    const args = ['test', 'stop', 'web', '--run', await tempFolder()];
+    const stop = async () => (await runCli('picket', args, { socket: daemon.socketPath })).stdout;
+    expect(await stop()).toBe('[stop] process:now\nservice:web: stopped\n');
+    changing = ['service:web'];
+    expect(await stop()).toBe('[stop] process:before\nservice:web: stopped\n');
+  });
+
   test('keeps its hands off a service that the daemon of this node knows, but may look', async () => {
     const daemon = await serve({ cluster: memoryCluster(healthy({ services: [service('service:web')] })) });
     const path = await fileWith(SERVICE);

@@ -212,6 +212,7 @@ const CONFIG: ConfigDocument = {
   text: '<cluster name="an-cluster" config_version="9">\n</cluster>\n',
   file: { path: '/etc/picket/cluster.xml', version: 10, digest: 'a'.repeat(64) },
   changing: ['service:web'],
+  stored: '/var/lib/picket/config/9-0123.xml',
 };
 
 const CHECK: ConfigCheck = {

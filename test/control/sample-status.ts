@@ -125,7 +125,7 @@ export function wounded(): StatusDocument {
         what: 'node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
         since: NOW - 12_000,
         until: null,
-        ends: 'the next try, in 4 s, succeeds; or, where /etc/picket/cluster.xml is wrong about it, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml; or, when you have made sure that node2 is off, run: picket confirm-down node2',
+        ends: 'the next try, in 4 s, succeeds; or, where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml; or, when you have made sure that node2 is off, run: picket confirm-down node2',
         steps: [
           {
             command: ['picket', 'config', 'push', '/etc/picket/cluster.xml'],

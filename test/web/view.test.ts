@@ -6,7 +6,7 @@ import type { Trouble, Words } from '#src/web/view/model.ts';
 import { pageView } from '#src/web/view/page-view.ts';
 import { wordsOf } from '#src/web/view/words.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
-import { healthy, NOW, service, wounded } from '../control/sample-status.ts';
+import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
 
 const plain = (words: Words): string =>
   words.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
@@ -21,7 +21,7 @@ test('the lost node comes first, with the command that helps, then what has fail
   const view = pageView(wounded(), []);
   expect(view).toMatchObject({ tone: 'bad', verdict: 'CRITICAL' });
   expect(view.reasons).toEqual([
-    'node2 is lost and not fenced yet, 1 services wait for that',
+    'node2 is lost and not fenced yet, 1 service waits for that',
     '1 service failed: service:old',
     expect.stringMatching(/^no redundancy: node2 is away since/),
   ]);
@@ -29,7 +29,7 @@ test('the lost node comes first, with the command that helps, then what has fail
     [
       'bad: node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
       'ends when: the next try, in 4 s, succeeds',
-      'or: where /etc/picket/cluster.xml is wrong about it, correct that, raise config_version, then: [picket config push /etc/picket/cluster.xml]',
+      'or: where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: [picket config push /etc/picket/cluster.xml]',
       'or: when you have made sure that node2 is off, run: [picket confirm-down node2]',
     ],
     [
@@ -142,4 +142,43 @@ test('what others wrote stays one line of text, whatever it holds', () => {
     [],
   );
   expect(JSON.stringify(services)).not.toMatch(/\\n|\\u00|\u202e/);
+});
+
+test('a lock is one trouble', () => {
+  const { view } = healthy();
+  const wait = { what: 'the cluster is locked', since: NOW, until: null, ends: 'run: picket unlock' };
+  const locked = healthy({
+    ...{ locked: { who: 'root', since: NOW }, waits: [wait] },
+    view: view && { ...view, mayStart: false, reason: 'the cluster is locked' },
+  });
+  expect(pageView(locked, []).troubles).toHaveLength(1);
+});
+
+test('a cable that is pulled here is not shown at the other node', () => {
+  const nodes = [node(1), node(2)].map((one) => ({
+    ...one,
+    links: one.links.map((link, index) => ({ ...link, up: index > 0 })),
+  }));
+  const down = pageView(healthy({ nodes }), []).nodes.map(({ links }) => links.some(({ up }) => !up));
+  expect(down).toEqual([true, false]);
+});
+
+test('a failover that is over stands on top for an hour, with where to look, and worries nobody', () => {
+  const times = { notice: 5_000, delay: 0, fence: 300, start: null };
+  const after = (ago: number) =>
+    pageView(
+      healthy({
+        services: [],
+        lastFailover: { id: '2-1', node: 'node2', asked: false, at: NOW - ago, ...times, services: [] },
+      }),
+      [],
+    );
+  expect(after(60_000).tone).toBe('good');
+  expect(after(60_000).troubles.map(told)).toEqual([
+    [
+      expect.stringMatching(/^plain: node2 fell silent/),
+      expect.stringMatching(/member again.*\[picket why node2\].*\[journalctl /),
+    ],
+  ]);
+  expect(after(3_600_000).troubles).toEqual([]);
 });

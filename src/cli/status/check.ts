@@ -58,7 +58,7 @@ function disasters(status: StatusDocument): readonly string[] {
     ...(view.quorate ? [] : [`not quorate: ${view.reason}`]),
     ...lost.map(({ name }) => {
       const waiting = services.filter(({ owner }) => owner === name).length;
-      return `${name} is lost and not fenced yet, ${waiting} services wait for that`;
+      return `${name} is lost and not fenced yet, ${waiting} ${waiting === 1 ? 'service waits' : 'services wait'} for that`;
     }),
     ...about(failedServices(status), 'failed'),
     ...about(

@@ -1,4 +1,6 @@
 /** The last failover in one line: which node, when, what took how long, and where its services went. Pure. */
+import { type Advice, advise } from '#src/advice/advise.ts';
+import { picket } from '#src/advice/picket.ts';
 import type { FailoverStatus } from '#src/cluster/api/fencing-status.ts';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -9,6 +11,8 @@ import { firstOf } from '../words.ts';
 
 /** After that it is history, for `picket events --failover`. */
 const SHOWN_FOR: Millis = 86_400_000;
+/** For so long somebody who was woken by it may still look. */
+const FRESH_FOR: Millis = 3_600_000;
 /** Services named for each node; the rest is counted. */
 const NAMED = 5;
 const TENTH: Millis = 100;
@@ -46,6 +50,15 @@ export function failoverLine({
   return oneLine(parts.filter((part) => part !== '').join('. '));
 }
 
+/** What is left to do after a recent failover whose node is a member again; undefined otherwise, and where an operator had asked for it. */
+export function aftermath({ lastFailover, view, nodes, at }: StatusDocument): Advice | undefined {
+  if (lastFailover === undefined || lastFailover.asked || at - lastFailover.at >= FRESH_FOR) return undefined;
+  const node = nodes.find(({ name, standing }) => name === lastFailover.node && standing === 'member');
+  if (node === undefined || view?.members.includes(node.name) !== true) return undefined;
+  const log = { command: ['journalctl', '-b', '-1', '-n', '100'], on: node.name };
+  return advise`${node.name} is a member again since ${clockTime(node.since, at)}, so that is over. What was seen of it: ${picket('why', node.name)}; its last words, on ${node.name}: ${log}`;
+}
+
 function beginning({ asked, notice, deaf, why, confirmed, fence }: FailoverStatus): string {
   if (deaf === true) return 'heard nothing any more, as links passed one way only,';
   if (asked) return 'was fenced, as an operator asked,';
@@ -61,7 +74,9 @@ function circumstances(failover: FailoverStatus): string {
   return `${cause}${hostThen(failover)}${byHand}`;
 }
 
-function hostThen({ hostAnswered, hostSilent, mute, foundOff }: FailoverStatus): string {
+function hostThen({ hostAnswered, hostSilent, mute, foundOff, why, deaf }: FailoverStatus): string {
+  // An answer to ping explains a silence, and nothing else.
+  if (hostAnswered === true && (why !== undefined || deaf === true)) return '';
   if (hostAnswered === true) return ', while its host answered ping: its picketd stood still or was gone';
   if (foundOff === true) return ', and had no power';
   if (mute === true)

@@ -37,10 +37,17 @@ export function calmFencing(status: StatusDocument): string | undefined {
   return proofs.length === 0 ? able : `${able}, last proven ${since(Math.min(...proofs), status.at)}`;
 }
 
-/** Of the only member that is left nobody expects that another one could fence it. */
-function toBeFenced({ nodes, view, node }: StatusDocument): readonly NodeStatus[] {
+/**
+ * Nodes of which it matters now whether they can be fenced. Of the only member that is left nobody expects it. That a node which is away,
+ * or one that a waiting node misses, "can be fenced" reads like advice to do so.
+ */
+export function toBeFenced({ nodes, view, node }: StatusDocument): readonly NodeStatus[] {
   const [only, ...others] = view?.members ?? [node];
-  return nodes.filter(({ name, fencing }) => fencing !== undefined && (others.length > 0 || name !== only));
+  return nodes.filter(({ name, standing, fencing }) => {
+    if (fencing === undefined || (others.length === 0 && name === only)) return false;
+    const isAway = view === null || standing === 'fenced' || standing === 'left' || standing === 'never';
+    return !isAway || fencing.armed === 'no';
+  });
 }
 
 /** A sentence for each that could not be fenced now. What a warning says of a device is not said again. */

@@ -23,13 +23,18 @@ export function nodeSentences(
   palette: Palette,
   told: readonly string[],
 ): readonly (readonly Cell[])[] {
+  // A link has two ends: beside a member on which one is down, "all links up" would contradict it.
+  const isLinkDown = status.nodes.some(
+    ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
+  );
+  const calm = isLinkDown ? 'member' : 'member, all links up';
   return withoutDeafLinks(status.nodes).map((node): readonly Cell[] => {
     if (status.view === null) {
       const text = [nodeBefore(node, status), ...strangeLinks(node, status)].join('; ');
       return [{ text: nameText(node) }, { text, paint: palette.careful }];
     }
     const paint = nodePaint(node, palette);
-    if (isCalm(node)) return [{ text: nameText(node) }, { text: 'member, all links up', paint }];
+    if (isCalm(node)) return [{ text: nameText(node) }, { text: calm, paint }];
     const isMember = node.standing === 'member';
     const down = node.links.filter(({ up }) => isMember && !up).map(({ name }) => `${name} DOWN`);
     const standing = standingText(node);
@@ -43,7 +48,7 @@ export function nodeSentences(
 }
 
 /** The nodes; of the others only links that work here: with a cable pulled here, nothing is known of theirs. */
-function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeStatus[] {
+export function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeStatus[] {
   const own = nodes.find(({ local }) => local)?.links ?? [];
   const deaf = new Set(own.flatMap(({ name, up }) => (up ? [] : [name])));
   if (deaf.size === 0) return nodes;
@@ -92,8 +97,8 @@ function nameText({ name, local }: NodeStatus): string {
 }
 
 /** State of a node while this node has no view. None is a member then; what is known of the others may be outdated. */
-function nodeBefore({ local, standing, peer }: NodeStatus, { state }: StatusDocument): string {
-  if (local) return state;
+function nodeBefore({ local, standing, peer }: NodeStatus, { state, viewEnded }: StatusDocument): string {
+  if (local) return state === 'joining' && viewEnded !== undefined ? 'up, without a view' : state;
   const known = `last known: ${standing}`;
   return peer === 'up' || peer === 'late' ? `${peer}, ${known}` : known;
 }
@@ -150,7 +155,7 @@ function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] 
       if (up || told.some((text) => text.startsWith(`link ${name}: `))) return [];
       if (local) return [[name, reason]];
       const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
-      return [[name, reason === '' ? silent : `${reason}, ${silent}`]];
+      return [[name, SILENT.includes(reason) ? silent : `${reason}, ${silent}`]];
     }),
   );
 }

@@ -35,5 +35,6 @@ function endOf({ name, standing, peer, reboot }: NodeStatus, isAway: boolean): A
   if (!isAway) return advise`; to end that: ${picket('online', name)}`;
   if (peer === 'up' || peer === 'late') return advise``;
   const isExpected = standing === 'fenced' || standing === 'left' || standing === 'never';
-  return isExpected ? advise`; ${wayBack(name, standing === 'fenced')}` : advise``;
+  const cause = standing === 'left' ? ': its picketd was stopped, or its host shut down' : '';
+  return isExpected ? advise`${cause}; ${wayBack(name, standing === 'fenced')}` : advise``;
 }

@@ -81,13 +81,24 @@ function rowsOf(
   const head = ['Service', 'State', 'Owner', 'Since', 'Why'].map((text) => ({ text, paint: palette.dim }));
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
-    .map(({ service, orphaned, urgency, told }): readonly Cell[] => [
-      { text: service.id },
-      { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },
-      { text: ownerText(service) },
-      { text: since(service.since, status.at) },
-      { text: told === true ? '' : whyText(service, urgency) },
-    ]);
+    .map(({ service, orphaned, urgency, told }): readonly Cell[] => {
+      // What the ledger says of a service that ran on a lost node is from before the loss.
+      const lost =
+        orphaned && service.state === 'started'
+          ? status.nodes.find(({ name }) => name === service.owner)
+          : undefined;
+      const why =
+        lost === undefined || service.frozen
+          ? whyText(service, urgency)
+          : `waits until ${lost.name} is fenced`;
+      return [
+        { text: service.id },
+        { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },
+        { text: ownerText(service) },
+        { text: since((lost ?? service).since, status.at) },
+        { text: told === true ? '' : why },
+      ];
+    });
   return [head, ...rows];
 }
 
@@ -152,6 +163,7 @@ function stateText(service: ServiceStatus, orphaned: boolean): string {
   const flags = [
     ...(service.frozen ? ['frozen'] : []),
     ...(service.partial === undefined ? [] : ['partial']),
+    ...(service.unsteady !== undefined && state === 'started' ? ['unsteady'] : []),
   ];
   return flags.length === 0 ? state : `${state} [${flags.join(', ')}]`;
 }

@@ -1,12 +1,12 @@
 /** `picket status` in text: first what is wrong or waited for, then what runs where. Pure: document in, lines out. */
 import { picket } from '#src/advice/picket.ts';
-import { commandLine } from '#src/advice/step.ts';
+import { commandLine, type Step } from '#src/advice/step.ts';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { type Cell, columns, wrap } from '../columns.ts';
 import type { Look } from '../terminal.ts';
 import { clockTime } from '../times.ts';
-import { failoverLine, failoverLines, isAway } from './failover.ts';
+import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
 import { calmFencing, fenceRows, fencingRows, lastFence, unarmed } from './fencing.ts';
 import { calmLockspaces, lockspaceRows } from './lockspaces.ts';
 import { calmNodes, nodeRows, nodeSentences } from './nodes.ts';
@@ -51,15 +51,24 @@ function shortTables(status: StatusDocument, look: Look): readonly Section[] {
   const nodes = calmNodes(status);
   const fencing = calmFencing(status);
   const lockspaces = calmLockspaces(status);
-  const calm = [
+  const after = aftermath(status);
+  const calm: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
     ['Nodes', nodes],
     ['Fencing', fencing],
     ['Lockspaces', lockspaces],
     ['Last failover', isAway(status) ? undefined : failoverLine(status)],
+    ['Since then', after?.text, after?.steps],
     ['Last fence', lastFence(status)],
-  ] as const;
-  const lines = calm.flatMap(([title, text = '']): readonly (readonly Cell[])[] =>
-    text === '' ? [] : [[{ text: `${title}:`, paint: palette.heading }, { text }]],
+  ];
+  const lines = calm.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>
+    text === ''
+      ? []
+      : [
+          [
+            { text: `${title}:`, paint: palette.heading },
+            { text, steps },
+          ],
+        ],
   );
   return [
     services(status, look),
@@ -99,7 +108,7 @@ function header(status: StatusDocument, { palette, width }: Look): readonly stri
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
   const answered = `config version ${status.configVersion}${digest}, seen by ${status.node} at ${clockTime(at, at)}`;
   if (view === null) {
-    const state = status.state === 'joining' ? 'joining: no view of the cluster yet' : status.state;
+    const state = status.state === 'joining' ? withoutView(status) : status.state;
     return [`${name}: ${palette.careful(state)}`, answered];
   }
   const quorum = view.quorate ? palette.good('quorate') : palette.bad('NOT QUORATE');
@@ -120,6 +129,12 @@ function header(status: StatusDocument, { palette, width }: Look): readonly stri
   if (missing !== undefined)
     lines.push(...wrap(oneLine(missing.text), width, missing.steps).map(palette.bad));
   return lines;
+}
+
+export function withoutView({ viewEnded, at }: StatusDocument): string {
+  return viewEnded === undefined
+    ? 'joining: no view of the cluster yet'
+    : `no view of the cluster since ${clockTime(viewEnded, at)}`;
 }
 
 function serviceTitle(status: StatusDocument): string {

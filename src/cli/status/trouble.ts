@@ -77,12 +77,17 @@ export function waysOut({ ends }: Wait): readonly { readonly title: string; read
   });
 }
 
+/** A time at which something is only tried again must not be read as the end of the trouble. */
+export function untilTitle({ retries }: Wait): string {
+  return retries === true ? 'next try' : 'until';
+}
+
 function waitRows(wait: Wait, now: number): Rows {
   const { since: from, until, steps } = wait;
   const end =
     until === null || until <= now
       ? ''
-      : `   until: ${clockTime(until, now)} (${duration(until - now)} left)`;
+      : `   ${untilTitle(wait)}: ${clockTime(until, now)} (${duration(until - now)} left)`;
   return [
     [{ text: 'since:' }, { text: `${since(from, now)}${end}` }],
     ...waysOut(wait).map(({ title, text }): readonly Cell[] => [{ text: title }, { text, steps }]),
@@ -110,6 +115,7 @@ export function newWarnings(status: StatusDocument, said: readonly Step[] = []):
   const { warnings: all, advice = [], waits: listed } = status;
   const above = new Set([...(redundancy(status)?.steps ?? []), ...said].map(commandLine));
   const told = advice.flatMap(({ warning, node, deviceFault, steps = [] }) => {
+    if (listed.some((wait) => isSameLook(wait.steps ?? [], steps))) return [warning];
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return [warning];
     const isTold =
       deviceFault !== undefined &&
@@ -117,6 +123,13 @@ export function newWarnings(status: StatusDocument, said: readonly Step[] = []):
     return isTold ? [warning] : [];
   });
   return all.filter((text) => !told.includes(text));
+}
+
+/** Whether both propose the very same on the same hosts, and nothing else: they are about one cause then. */
+function isSameLook(a: readonly Step[], b: readonly Step[]): boolean {
+  const typed = (steps: readonly Step[]): string =>
+    steps.map((step) => `${step.on} ${commandLine(step)}`).join('\n');
+  return a.length > 0 && a.every(({ on }) => on !== undefined) && typed(a) === typed(b);
 }
 
 /** What says the same of several services becomes one. `words`: everything that has to be the same but for their ids. */

@@ -157,6 +157,8 @@ export interface ConfigDocument {
   readonly by: string;
   readonly why: string;
   readonly text: string;
+  /** Where this node keeps the text with its passwords, for root alone. Earlier versions don't say. */
+  readonly stored?: string;
   /** The file on this node, as last read; null when it cannot be used. */
   readonly file: { readonly path: string; readonly version: number; readonly digest: string } | null;
   /** Services that still run with an older version. */

@@ -14,6 +14,8 @@ export interface ConfigStore {
   put(version: number, digest: string, text: string): Promise<void>;
   /** The text with that digest; undefined when it is missing or damaged. Never rejects. */
   get(digest: string): Promise<string | undefined>;
+  /** The file that `put` has written. */
+  pathOf(version: number, digest: string): string;
   /** Notes that this version came in force here, and forgets texts that nobody will ask for again. Never rejects. */
   note(entry: HistoryEntry): Promise<void>;
   /** Entries, newest first. Never rejects. */
@@ -27,6 +29,7 @@ const OTHERWISE = 'or move the file away: who put which version in force is forg
 
 export function createConfigStore(files: Files, folder: string, log: Log): ConfigStore {
   const nameOf = (version: number, digest: string): string => `${version}-${digest.slice(0, 32)}.xml`;
+  const pathOf = (version: number, digest: string): string => `${folder}/${nameOf(version, digest)}`;
   /** The last change of the history: changes run one at a time. */
   let last: Promise<void> = Promise.resolve();
 
@@ -72,6 +75,7 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
   }
 
   return {
+    pathOf,
     async open() {
       const { later } = asHistory(await read(HISTORY));
       if (later !== undefined)
@@ -79,7 +83,7 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     },
     async put(version, digest, text) {
       await files.makeFolder(folder, 0o700);
-      const path = `${folder}/${nameOf(version, digest)}`;
+      const path = pathOf(version, digest);
       const there = await read(nameOf(version, digest)).catch(() => undefined);
       if (there !== text) await files.writeDurably(path, Buffer.from(text), 0o600);
     },

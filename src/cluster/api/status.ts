@@ -27,6 +27,8 @@ export interface StatusDocument {
     readonly mayStart: boolean;
     readonly reason: string;
   } | null;
+  /** Without a view: when the last one ended, wall-clock ms. Absent where this daemon has had none. */
+  readonly viewEnded?: Millis;
   readonly nodes: readonly NodeStatus[];
   readonly services: readonly ServiceStatus[];
   /** Last fences, newest first. */
@@ -76,7 +78,10 @@ export interface AdvisedWarning {
 }
 
 /** A standing warning as the parts of a node give it. */
-export interface Warning extends Advice, Omit<AdvisedWarning, 'warning' | 'steps'> {}
+export interface Warning extends Advice, Omit<AdvisedWarning, 'warning' | 'steps'> {
+  /** What it is about, where a node and its peers may both find it: its own word counts then. */
+  readonly subject?: string;
+}
 
 /** An operator's directive in effect. */
 export interface Said {
@@ -291,6 +296,8 @@ export interface Wait {
   readonly since: Millis;
   /** Wall-clock ms when it ends by itself; null if it does not. */
   readonly until: Millis | null;
+  /** At `until` something that has failed is tried again, which may fail as well. */
+  readonly retries?: true;
   /** Event that ends the wait, with the command where there is one. */
   readonly ends: string;
   /** The commands that `ends` names, as data; absent where there are none. */

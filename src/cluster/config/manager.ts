@@ -188,6 +188,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       by: entry.by,
       why: entry.why,
       text: maskSecrets(text, isSecret),
+      stored: source.store.pathOf(config.version, digest),
       file:
         file === undefined ? null : { path: source.path, version: file.config.version, digest: file.digest },
       changing: record?.digest === digest ? record.changing.map(({ service }) => service) : [],

@@ -12,6 +12,7 @@ import {
   fenceRecords,
   isMute,
   isServiceKey,
+  isSilent,
   serviceEntry,
 } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -108,18 +109,11 @@ function withoutFence(id: string, all: readonly Timed[]): Omit<FailoverStatus, '
   };
 }
 
-/** Whether the node was lost for its silence alone. */
-function isSilent({ why = SILENT }: FenceRecord): boolean {
-  return why === SILENT;
-}
-
 interface Silence {
   readonly ms: Millis | undefined;
   readonly deaf?: boolean;
 }
 
-/** As the ledger words it (merge-view.ts). */
-const SILENT = 'vanished without leaving';
 /** Silence that any node may show between two heartbeats. */
 const HEARD_MS: Millis = 1_000;
 

@@ -74,6 +74,7 @@ export function fenceWaits(input: FenceStatusInput): readonly Wait[] {
         what: (isCutOff(input) ? [...seen, what] : [what, ...seen]).join('; '),
         since: node.since,
         until,
+        ...(until !== null && run !== undefined && run.attempts > 0 && { retries: true as const }),
         ...endsWhen(
           joined([mendOwnLinks(input), advise`${ends}`, ...corrected, byHand(id, run, input)], '; or, '),
         ),
@@ -95,7 +96,7 @@ export function byHand(
   if (power === undefined || signOfLife(id, input) !== undefined) return power?.wayOut ?? advise``;
   // A fence that is under way needs nobody.
   if (run?.attempts === 0 && run.state !== 'waiting') return advise``;
-  return advise`${power.wayOut}; or, switch ${name} off by hand: once it has no power, that can be confirmed here`;
+  return advise`${power.wayOut}; or, switch ${name} off by hand: once it has no power, picket status names the command that confirms it`;
 }
 
 interface FenceState {
@@ -128,7 +129,7 @@ function fenceWait(
     return wait(`failed there (${run.lastError}); now ${helper} tries`, off);
   }
   if (run.attempts > 0) {
-    const failed = `failed ${times(run.attempts)}, the last time with ${run.lastError}`;
+    const failed = `failed ${times(run.attempts)}, ${run.attempts > 1 ? 'the last time ' : ''}with ${run.lastError}`;
     return run.state === 'running'
       ? wait(`${failed}; the next try is under way`, off)
       : wait(failed, nextTry(run.retryAt, now), run.retryAt);

@@ -36,7 +36,7 @@ export function linkAdvice(
       on: there,
       condition: { kind: 'repaired', what: `${what} is mended` },
     };
-    return advise`look at ${what}; once that is mended, "state UP" is printed on ${there} by: ${look}`;
+    return advise`look at ${what}; to check for "state UP", on ${there}: ${look}`;
   }
   const long = narrow ? ['-M', 'do', '-s', LONG_PING] : [];
   const what = narrow ? 'the MTU of the switch' : 'the switch, or a firewall on either node';
@@ -45,5 +45,5 @@ export function linkAdvice(
     on,
     condition: { kind: 'repaired', what: `${what} is mended` },
   };
-  return advise`look at ${what}; mended, answers come on ${on} to: ${ping}`;
+  return advise`look at ${what}; to check, on ${on}: ${ping}`;
 }

@@ -47,8 +47,9 @@ export function createRestartWatch(
 }
 
 /** The same words wherever it is noticed: on that node itself, or on another one. */
-export function restartsText(node: string, times: number): Pick<Warning, 'text' | 'steps'> {
+export function restartsText(node: string, times: number): Pick<Warning, 'text' | 'steps' | 'subject'> {
   // Not only its own unit: whoever kills it writes elsewhere.
   const log = { command: ['journalctl', '-n', '200'], on: node };
-  return advise`picketd of ${node} does not stay up: it has ended ${times} times and was started again. Why, on ${node}: ${log}`;
+  const said = advise`picketd of ${node} does not stay up: it has ended ${times} times and was started again. Why, on ${node}: ${log}`;
+  return { ...said, subject: `restarts of ${node}` };
 }

@@ -63,7 +63,7 @@ export function standstills({
       const name = names(id);
       const how = `${name} stood still for ${took(stoodStill.for)}: its host, or only its daemon`;
       const limit = `after ${took(deadtime)} (deadtime) without a sign of life it is fenced`;
-      const said = advise`${how}; ${limit}. Which times would fit: ${picket('status', '--timing')}`;
+      const said = advise`${how}. It goes on, and nothing has to be done now; but ${limit}. If it happens again, look for load or swapping there; which deadtime would fit: ${picket('status', '--timing')}`;
       return [{ ...said, since: wall - stoodStill.ago }];
     });
 }

@@ -103,6 +103,14 @@ export function isOpen({ state }: FenceRecord): boolean {
   return state === 'waiting' || state === 'running' || state === 'retrying';
 }
 
+/** As merge-view.ts words it. */
+const SILENT = 'vanished without leaving';
+
+/** Whether the node was lost for its silence alone. */
+export function isSilent({ why = SILENT }: FenceRecord): boolean {
+  return why === SILENT;
+}
+
 /** Whether neither the host nor its fence device answered: both without power, or behind a network that was cut. */
 export function isMute({ hostSilent, attempts, lastError }: FenceRecord): boolean {
   return hostSilent === true && attempts > 0 && /no answer|timed out|unreachable/i.test(lastError);

@@ -20,9 +20,10 @@ export function warningsKey(node: NodeId): string {
 }
 
 export function warningsRecord(warnings: readonly Warning[]): WarningsRecord {
-  const told = warnings.slice(0, MOST).map(({ text, steps, since }) => ({
+  const told = warnings.slice(0, MOST).map(({ text, steps, since, subject }) => ({
     ...{ text: text.slice(0, LONGEST), steps },
     ...(typeof since === 'number' && { since }),
+    ...(typeof subject === 'string' && { subject: subject.slice(0, LONGEST) }),
   }));
   return { warnings: told };
 }

@@ -53,7 +53,7 @@ export function copiesFound(id: string, { running, unclear }: Copies, nodes: Nod
 
 function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice {
   // The agents know best what belongs to it. No step: they may fail again, and a person has to see why.
-  const stop = commandLine(picket('test', 'stop', '/etc/picket/cluster.xml', id));
+  const stop = commandLine(picket('test', 'stop', id));
   return joined(
     [
       advise`stop what of it runs on ${where} (there: ${stop}), then: ${disableCleaned(id, nodes)}`,

@@ -120,6 +120,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
             mayStart: blocked === '',
             reason: blocked === '' ? input.quorum.reason : blocked,
           },
+    ...(view === undefined && input.viewEnded !== undefined && { viewEnded: input.viewEnded }),
     nodes: config.nodes.map((node) => showNode(node, input)),
     services: showServices(input),
     fences: fenceHistory(input),

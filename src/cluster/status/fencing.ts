@@ -39,6 +39,8 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
   const fence = fenceOfLost(target.id, input.ledger);
   if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing it fails: ${fence.lastError}`);
+  const failed = failedFence(target.id, input.ledger);
+  if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
   const others = present(input).filter(({ id }) => id !== target.id);
   if (others.length === 0) return fenced('no', 'no other node is here to fence it');
   const able = others.filter((from) => target.fence.some((method) => works(method, from, target, input)));
@@ -61,18 +63,32 @@ function fenceOfLost(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   return fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record;
 }
 
+/** The fence that failed until an operator confirmed that the node is off, as long as the node is away. */
+function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
+  if (nodeRecord(ledger, id).standing !== 'fenced') return undefined;
+  const last = fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record;
+  return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
+}
+
 /** What helps where cluster.xml is wrong about what fails, such as the password of a device or the path of a program. */
-export function correctFile({
-  configFile = '/etc/picket/cluster.xml',
-}: {
-  readonly configFile?: string | undefined;
-}): Advice {
+export function correctFile(
+  { configFile = '/etc/picket/cluster.xml' }: { readonly configFile?: string | undefined },
+  about: 'the fence device' | 'the service' = 'the fence device',
+): Advice {
   const condition = {
     kind: 'repaired',
     what: 'it is right in cluster.xml, with a higher config_version',
   } as const;
   const push = { ...picket('config', 'push', configFile), condition };
-  return advise`where ${configFile} is wrong about it, correct that, raise config_version, then: ${push}`;
+  return advise`where ${configFile} is wrong about ${about}, correct that, raise config_version, then: ${push}`;
+}
+
+function correctAlone({ configFile = '/etc/picket/cluster.xml' }: FencingInput): Advice {
+  const condition = {
+    kind: 'repaired',
+    what: 'it is right in cluster.xml, with a higher config_version',
+  } as const;
+  return advise`where ${configFile} is wrong about the fence device, correct that, raise config_version, then: ${{ ...picket('restart-daemon'), condition }}`;
 }
 
 /** One for each device that doesn't work, with the nodes that find it so. */
@@ -89,7 +105,9 @@ export function deviceWarnings(input: FencingInput): readonly Warning[] {
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
     const test = isMember ? advise`mended, it passes: ${picket('fence', node, '--test')}; ` : '';
     const what = `fence device ${device} of ${node} does not work from ${from}: ${why}`;
-    return [{ ...advise`${what}; ${test}${correctFile(input)}`, since, node, deviceFault: why }];
+    // Without a view nothing can be put in force.
+    const correct = input.view === undefined ? correctAlone(input) : correctFile(input);
+    return [{ ...advise`${what}; ${test}${correct}`, since, node, deviceFault: why }];
   });
 }
 

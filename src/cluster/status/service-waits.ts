@@ -84,7 +84,7 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
   const failed = its && failedStarts(its, input.config);
   if (failed === undefined) return [];
   const { id } = service;
-  const ends = advise`the next try; once the cause is mended, at once: ${again(id, input)}`;
+  const ends = advise`the next try succeeds; once the cause is mended, at once: ${again(id, input)}`;
   return [
     { what: `${id} does not start ${failed.where}`, since: failed.since, until: null, ...endsWhen(ends) },
   ];
@@ -113,7 +113,7 @@ function undecided(input: ServiceWaitsInput): readonly Wait[] {
 }
 
 function again(id: string, input: Pick<ServiceWaitsInput, 'configFile'>): Advice {
-  return advise`${picket('enable', id)}; or, ${correctFile(input)}; or, to stop trying, run: ${picket('disable', id)}`;
+  return advise`${picket('enable', id)}; or, ${correctFile(input, 'the service')}; or, to stop trying, run: ${picket('disable', id)}`;
 }
 
 /** `on n1 and n2: no such program`; undefined when no start has failed. */
@@ -148,13 +148,13 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly W
     const free = advise`a node has nothing of this against it: it starts there by itself`;
     return [{ what, since, until: null, ...endsWhen(joined([free, ...online], '')) }];
   }
-  const ends = advise`the next try, on ${next.node}; once the cause is mended, at once: ${again(service.id, input)}`;
+  const ends = advise`the next try, on ${next.node}, succeeds; once the cause is mended, at once: ${again(service.id, input)}`;
   const failed = failedStarts(its, config);
   const said =
     failed === undefined
       ? { what, since }
       : { what: `${service.id} does not start ${failed.where}`, since: failed.since };
-  return [{ ...said, until: next.at, ...endsWhen(ends) }];
+  return [{ ...said, until: next.at, retries: true, ...endsWhen(ends) }];
 }
 
 function stopWait({ id }: ServiceConfig, { entry, stopWaits, config }: ServiceWaitsInput): readonly Wait[] {

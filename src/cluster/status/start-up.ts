@@ -29,6 +29,8 @@ export interface StartUpInput extends Omit<Sight, 'config'> {
   readonly peers: readonly PeerView[];
   /** Why this node can't store its ledger now. */
   readonly unstored?: string | undefined;
+  /** When the last view of this daemon ended, wall-clock ms. */
+  readonly viewEnded?: Millis | undefined;
   /** Why there is no view yet; `since` in wall-clock ms. */
   readonly startUp: {
     readonly decision: ProposalDecision;
@@ -47,7 +49,7 @@ export function startUpWaits(input: StartUpInput): readonly Wait[] {
     return [joinWait(decision.holders, input)];
   }
   if (decision.kind !== 'start-up') {
-    return agreementWaits(input, since);
+    return agreementWaits(input, input.viewEnded ?? since);
   }
   if (decision.decision.kind === 'form') return [];
   const { missing } = decision.decision;
@@ -86,7 +88,7 @@ function appears(missing: readonly NodeId[], input: StartUpInput): Advice {
 function joinWait(holders: readonly NodeId[], input: StartUpInput): Wait {
   const { self, startUp, config, ledger, now } = input;
   const names = namesOf(holders, input);
-  const { since } = startUp;
+  const since = input.viewEnded ?? startUp.since;
   const counts = holders.map((id) => fencesBetween(ledger, self, id, now).length);
   const known = Math.max(0, ...counts);
   const limit = loopLimit(config);

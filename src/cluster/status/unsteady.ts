@@ -6,7 +6,7 @@ import { endsWhen, type ServiceStatus, type Wait } from '#src/cluster/api/status
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
-import { pausedUntil, STEADY_MS, unsteadyNow } from '#src/resources/unsteady.ts';
+import { pausedUntil, unsteadyNow } from '#src/resources/unsteady.ts';
 
 type Named = (id: number) => string;
 
@@ -70,13 +70,9 @@ export function unsteadyWait(
   const seconds = Math.max(0, Math.round((now - last) / 1000));
   const words = unsteadyWords(entry, series, { nodeName, members, last: ` ${seconds} s ago` });
   const what = `${id} does not stay up ${words.where}: ${words.why}`;
-  const until =
-    entry.owner === 0
-      ? pausedUntil(entry, node, now)
-      : entry.state === 'started'
-        ? entry.since + STEADY_MS
-        : null;
+  // That it runs now promises no end: it has done so each time.
+  const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   const move = advise`, or move it: ${picket('relocate', id)}`;
   const ends = advise`it has run for a minute. Correct what makes it fail${words.everywhere ? '' : move}; or stop it: ${picket('disable', id)}`;
-  return [{ what, since, until: until ?? null, ...endsWhen(ends) }];
+  return [{ what, since, until, ...(until !== null && { retries: true }), ...endsWhen(ends) }];
 }

@@ -19,7 +19,7 @@ export interface UnstoredInput {
 /** The disk is mostly filled by what a service writes. */
 function wayOut(on: string): Advice {
   const look = { command: ['df', '-h', '/var/lib/picket'], on };
-  return advise`make room there (${look}; often it is the log of a service)`;
+  return advise`make room on ${on}, where often the log of a service has grown: ${look}`;
 }
 
 function unstored({
@@ -42,10 +42,10 @@ export function agreementWaits(input: UnstoredInput, since: Millis): readonly Wa
   if (full.length === 0) return [{ what, since, until: null, ends: 'all nodes that are up have stored it' }];
   return full.map(([name, why]) => {
     return {
-      what: `${what}: ${name} can't store it`,
+      what: `${what}: ${name} can't store it: ${why}`,
       since,
       until: null,
-      ...endsWhen(advise`${why}: ${wayOut(name)}`),
+      ...endsWhen(advise`it can, before it is fenced for that: ${wayOut(name)}`),
     };
   });
 }

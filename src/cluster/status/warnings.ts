@@ -34,11 +34,16 @@ export function toldByOthers({
   );
 }
 
+/** Without those that another member tells of itself: it knows more, such as how often. */
+export function untold(found: readonly Warning[], told: readonly Warning[]): readonly Warning[] {
+  return found.filter(({ subject }) => subject === undefined || !told.some((one) => one.subject === subject));
+}
+
 export function warningFields(
   all: readonly Warning[],
   sinceOf: (text: string) => Millis | undefined = () => undefined,
 ): Pick<StatusDocument, 'warnings' | 'advice'> {
-  const known = all.flatMap(({ text: warning, since = sinceOf(warning), ...more }) =>
+  const known = all.flatMap(({ text: warning, since = sinceOf(warning), subject: _, ...more }) =>
     more.steps.length > 0 || since !== undefined
       ? [{ warning, ...more, ...(since !== undefined && { since }) }]
       : [],

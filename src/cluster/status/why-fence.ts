@@ -4,7 +4,7 @@ import type { Why } from '#src/cluster/api/status.ts';
 import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
-import { type FenceRecord, fenceRecords, isMute } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, isMute, isSilent } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -65,7 +65,7 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
     ms === null ? `${link}: never heard` : `${link}: silent for ${(ms / 1000).toFixed(1)} s`,
   );
   const host =
-    answered === undefined
+    answered === undefined || !(isSilent(fence) || fence.asked)
       ? []
       : [
           `its host still answered ping at ${answered}: picketd stood still or was gone, or its datagrams got lost`,

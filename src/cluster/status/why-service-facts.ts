@@ -21,7 +21,11 @@ export function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
     facts.push({ at: unsteady.last, text });
   }
   for (const { node, at, why } of failedOn)
-    if (at !== unsteady?.last) facts.push({ at, text: `failed on ${nameOf(node, input)}: ${why}` });
+    if (at !== unsteady?.last)
+      facts.push({
+        at,
+        text: `failed on ${nameOf(node, input)}: ${why.replace(/^start: (?=start of)/, '')}`,
+      });
   for (const { node, at, why } of notTo)
     facts.push({ at, text: `did not migrate to ${nameOf(node, input)}: ${why}` });
   // The fence that it waits for, or that brought it here.

@@ -11,6 +11,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { mayRunOn, NOT_STARTED, newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
 import { unsteadyNow } from '#src/resources/unsteady.ts';
+import { correctFile } from './fencing.ts';
 import { unsteadyWords } from './unsteady.ts';
 import { fenceProgress, fenceWayOut, nameOf, withoutCommands } from './why-fence.ts';
 import { blindness, type Finding, type WhyInput } from './why-node.ts';
@@ -129,7 +130,12 @@ function orphaned({ service: { id }, entry, input, explained }: Case): Finding {
 function nobody(explained: Explanation | undefined, lost: string): readonly string[] {
   const others = explained?.nodes.filter(({ node }) => node !== lost) ?? [];
   if (others.length === 0) return [];
-  const list = others.map(({ node, reasons }) => `${node}: ${reasons.join(', ')}`).join('; ');
+  const same = Map.groupBy(others, ({ reasons }) =>
+    reasons.join(', ').replace('start: start of', 'start of'),
+  );
+  const list = [...same]
+    .map(([why, nodes]) => `${nodes.map(({ node }) => node).join(' and ')}: ${why}`)
+    .join('; ');
   return [`no ${lost === '' ? '' : 'other '}node can take it: ${withoutCommands(list)}`];
 }
 
@@ -158,7 +164,10 @@ function waiting(given: Case): Finding {
     const standby = standbyDirective(ledger, node);
     return standby === undefined ? [] : [backFromStandby(name, standby)];
   });
-  const failed = entry.failedOn.length > 0 ? [advise`once the cause is mended: ${picket('enable', id)}`] : [];
+  const failed =
+    entry.failedOn.length > 0
+      ? [advise`once the cause is mended: ${picket('enable', id)}`, correctFile(input, 'the service')]
+      : [];
   return {
     is: 'is down',
     since: entry.since,

@@ -59,7 +59,9 @@ function nodePart({ name, local, tone, state, since, why, links, fencing }, serv
       ),
       fencing.text === '' ? null : h('span', { key: ' fencing', class: `${fencing.tone} dot` }, fencing.text),
     ),
-    why === '' ? null : h('p', { class: 'why' }, `${tone === 'good' ? '' : `since ${since}: `}${why}`),
+    why === ''
+      ? null
+      : h('p', { class: 'why' }, `${tone === 'good' || since === '' ? '' : `since ${since}: `}${why}`),
     servicesPart(services, open),
   );
 }

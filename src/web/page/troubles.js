@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { wordsPart } from './words.js';
 
-/** @import { OrderView, Trouble } from '../view/model.ts' */
+/** @import { OrderView, Trouble, Words } from '../view/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** @param {readonly Trouble[]} troubles @param {Desk} desk */
@@ -21,11 +21,11 @@ export function troublesPart(troubles, desk) {
 
 /** @param {Trouble} trouble @param {Desk} desk */
 function troublePart({ key, tone, what, also, since, until, ways }, desk) {
-  const times = [since === '' ? '' : `since ${since}`, until === '' ? '' : `until ${until}`];
+  const times = [since === '' ? '' : `since ${since}`, until];
   return h(
     'li',
     { key, class: tone },
-    h('p', { class: 'what' }, wordsPart(what, desk)),
+    h('p', null, whatPart(what, desk)),
     also === '' ? null : h('p', null, `The same for ${also}`),
     times.some((time) => time !== '') &&
       h('p', { class: 'dim' }, times.filter((time) => time !== '').join(' · ')),
@@ -39,6 +39,16 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
           ),
         ),
   );
+}
+
+/** The first clause in bold, as three bold lines have no beginning for the eye. @param {Words} words @param {Desk} desk */
+function whatPart([first = '', ...rest], desk) {
+  if (typeof first !== 'string') return wordsPart([first, ...rest], desk);
+  const end = first.search(/[;.] |$/);
+  return [
+    h('strong', { class: 'what' }, first.slice(0, end)),
+    ...wordsPart([first.slice(end), ...rest], desk),
+  ];
 }
 
 /** @param {readonly OrderView[]} orders @param {Desk} desk */

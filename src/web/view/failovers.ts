@@ -8,7 +8,6 @@ import type { FailoverStatus, FenceStatus } from '#src/cluster/api/fencing-statu
 import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { FailoverView } from './model.ts';
 
 const SHOWN = 10;
@@ -24,7 +23,7 @@ export function failoversOf(
     .flatMap((fence) => earlierOf(fence, status, events) ?? []);
   return [...(last === undefined ? [] : [last]), ...earlier]
     .toSorted((a, b) => b.at - a.at)
-    .map((failover) => viewOf(failover, status.at));
+    .map((failover) => viewOf(failover, status));
 }
 
 function earlierOf(
@@ -47,13 +46,15 @@ function earlierOf(
   return lastFailover(new Map([[key, { key, stamp, value }]]), events, () => fence.node);
 }
 
-function viewOf(failover: FailoverStatus, now: Millis): FailoverView {
+function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): FailoverView {
+  // A node that was away meanwhile never learns how long the starts took.
+  const isFenced = fences.some(({ id, state }) => id === failover.id && state === 'fenced');
   return {
     id: failover.id,
     // The text has the time of day alone.
     day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
     text: failoverLine({ lastFailover: failover, at: failover.at }) ?? '',
     spans: partsOf(failover),
-    open: failover.start === null,
+    open: failover.start === null && !isFenced && failover.confirmed !== true,
   };
 }

@@ -41,7 +41,7 @@ export interface Trouble {
   readonly also: string;
   /** `02:13:05 (12 s ago)`; empty when not known. */
   readonly since: string;
-  /** When it ends by itself; empty when it does not. */
+  /** `until 02:13:35 (18 s left)`, or when the next try is; empty when nothing happens by itself. */
   readonly until: string;
   readonly ways: readonly { readonly title: string; readonly text: Words }[];
 }

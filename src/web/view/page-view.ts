@@ -1,10 +1,11 @@
 /** The page's view of a status document, in the words of `picket status`. Pure. */
 import { check } from '#src/cli/status/check.ts';
 import { isAway } from '#src/cli/status/failover.ts';
-import { fenceRows, fencingRows } from '#src/cli/status/fencing.ts';
+import { fenceRows, fencingRows, toBeFenced } from '#src/cli/status/fencing.ts';
 import { lockspaceRows } from '#src/cli/status/lockspaces.ts';
-import { nodeRows } from '#src/cli/status/nodes.ts';
+import { nodeRows, withoutDeafLinks } from '#src/cli/status/nodes.ts';
 import { failedServices, serviceCounts, serviceRows } from '#src/cli/status/services.ts';
+import { withoutView } from '#src/cli/status/text.ts';
 import { clockTime } from '#src/cli/times.ts';
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/cluster/api/status.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
@@ -53,33 +54,43 @@ function newReasons(
   const told = troubles.map(({ what }) =>
     what.map((part) => (typeof part === 'string' ? part : part.line)).join(''),
   );
-  const left = reasons.filter((reason) => !told.includes(reason));
+  const left = reasons
+    .filter((reason) => !told.includes(reason))
+    .map((reason) => {
+      const cause = told.find((text) => reason.endsWith(`: ${text}`));
+      return cause === undefined ? reason : reason.slice(0, -`: ${cause}`.length);
+    });
   if (left.length > 0) return left;
+  const open = troubles.filter(({ tone }) => tone !== 'plain').length;
   return [
+    `${open} ${open === 1 ? 'thing needs' : 'things need'} a look`,
     `services: ${serviceCounts(status)
       .map(([state, count]) => `${count} ${state}`)
       .join(', ')}`,
   ];
 }
 
-function about({ view, state, configVersion, version }: StatusDocument): string {
+function about(status: StatusDocument): string {
+  const { view, state, configVersion, version } = status;
   const file = `cluster.xml version ${configVersion}, Picket ${version}`;
-  if (view === null) return `${state}: no view of the cluster yet, ${file}`;
+  if (view === null) return `${state === 'joining' ? withoutView(status) : state}, ${file}`;
   return `${view.quorate ? 'quorate' : 'NOT QUORATE'}, coordinator ${view.coordinator}, view ${view.epoch}, ${file}`;
 }
 
 function nodesOf(status: StatusDocument): readonly NodeView[] {
   const rows = tableOf(nodeRows(status, TONES)).rows;
   const fencing = tableOf(fencingRows(status, TONES)).rows;
-  return status.nodes.map((node, index) => {
+  const matters = new Set(toBeFenced(status).map(({ name }) => name));
+  return withoutDeafLinks(status.nodes).map((node, index) => {
     const [, state, since, , why] = rows[index] ?? [];
     const armed = fencing.find(([name]) => name?.text === node.name)?.[1];
     return {
       ...{ name: node.name, local: node.local },
       ...{ tone: state?.tone ?? 'plain', state: state?.text ?? '' },
-      ...{ since: since?.text ?? '', why: why?.text ?? '' },
+      // Without a view the time is that of a standing that may be long over.
+      ...{ since: status.view === null ? '' : (since?.text ?? ''), why: why?.text ?? '' },
       links: linksOf(node),
-      fencing: fencingOf(armed, status),
+      fencing: fencingOf(matters.has(node.name) ? armed : undefined),
     };
   });
 }
@@ -91,11 +102,10 @@ const ARMED: Readonly<Record<string, string>> = {
   unknown: 'not known yet whether it can be fenced',
 };
 
-/** Of the only member that is left nobody expects that another one could fence it. */
-function fencingOf(armed: Cell | undefined, { view }: StatusDocument): Cell {
-  if (armed === undefined) return { text: '', tone: 'plain' };
-  const isAlone = view === null || view.members.length < 2;
-  return { text: ARMED[armed.text] ?? armed.text, tone: isAlone ? 'dim' : armed.tone };
+function fencingOf(armed: Cell | undefined): Cell {
+  return armed === undefined
+    ? { text: '', tone: 'plain' }
+    : { ...armed, text: ARMED[armed.text] ?? armed.text };
 }
 
 function linksOf({ links, local }: NodeStatus): NodeView['links'] {

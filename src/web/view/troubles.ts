@@ -3,10 +3,19 @@
  * wait for its fence, and what goes on by itself comes last. Pure.
  */
 import type { Advice } from '#src/advice/advise.ts';
+import { picket } from '#src/advice/picket.ts';
 import { commandLine, type Step } from '#src/advice/step.ts';
+import { aftermath, failoverLine } from '#src/cli/status/failover.ts';
 import { redundancy } from '#src/cli/status/redundancy.ts';
 import { stuckText } from '#src/cli/status/services.ts';
-import { newWarnings, sameFailures, sameWaits, type Told, waysOut } from '#src/cli/status/trouble.ts';
+import {
+  newWarnings,
+  sameFailures,
+  sameWaits,
+  type Told,
+  untilTitle,
+  waysOut,
+} from '#src/cli/status/trouble.ts';
 import { clockTime, since as sinceText } from '#src/cli/times.ts';
 import { firstOf } from '#src/cli/words.ts';
 import type { ServiceStatus, StatusDocument, Wait } from '#src/cluster/api/status.ts';
@@ -29,13 +38,24 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
     ...alone(redundancy(status)),
     ...warnings(status),
     ...by('plain'),
+    ...over(status),
   ];
 }
 
-/** Why nothing may be started, where that is so, and is not told of the lost node for which all wait. */
-function standstill({ view, nodes }: StatusDocument): readonly Trouble[] {
+/** A failover that has ended well is still what somebody was woken for. */
+function over(status: StatusDocument): readonly Trouble[] {
+  const after = aftermath(status);
+  if (after === undefined) return [];
+  const ways = [{ title: '', text: wordsOf(after.text, after.steps) }];
+  return [{ ...plain('aftermath', 'plain'), what: [failoverLine(status) ?? ''], ways }];
+}
+
+/** Why nothing may be started, where that is so, and no wait tells it: of a lost node, a lock, maintenance. */
+function standstill({ view, nodes, locked, maintenance }: StatusDocument): readonly Trouble[] {
   if (view === null || (view.quorate && view.mayStart)) return [];
-  if (view.quorate && nodes.some(({ standing }) => standing === 'lost')) return [];
+  const isWaitedFor =
+    (locked ?? maintenance) !== undefined || nodes.some(({ standing }) => standing === 'lost');
+  if (view.quorate && isWaitedFor) return [];
   const what = `${view.mayStart ? '' : 'nothing new is started: '}${view.reason}`;
   return [{ ...plain('standstill', 'bad'), what: [what] }];
 }
@@ -47,12 +67,15 @@ function alone(missing: Advice | undefined): readonly Trouble[] {
 }
 
 function failed({ first, others }: Told<ServiceStatus>, { at }: StatusDocument): Trouble {
+  // No step, as a person has to see what it prints; but it is to be copied like one.
+  const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
+  const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
   return {
     ...plain(`failed ${first.id}`, 'bad'),
     what: [stuckText(first)],
     also: firstOf(others, NAMED),
     since: sinceText(first.since, at),
-    ways: [{ title: '', text: wordsOf(first.why, first.steps) }],
+    ways: [{ title: '', text: wordsOf(first.why, steps) }],
   };
 }
 
@@ -67,7 +90,10 @@ function waiting({ first, others }: Told<Wait>, tone: Tone, { at }: StatusDocume
     what: [what],
     also: firstOf(others, NAMED),
     since: sinceText(since, at),
-    until: until === null || until <= at ? '' : `${clockTime(until, at)} (${duration(until - at)} left)`,
+    until:
+      until === null || until <= at
+        ? ''
+        : `${untilTitle(first)} ${clockTime(until, at)} (${duration(until - at)} left)`,
     ways: ways.map(({ title, text }, index) => ({
       title,
       text: wordsOf(text, [...steps.filter(isIn(text)), ...(index === ways.length - 1 ? unnamed : [])]),

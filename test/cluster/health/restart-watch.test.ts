@@ -1,6 +1,8 @@
 /** A daemon that does not stay up is told of on the other nodes; a few planned restarts are not. */
 import { expect, test } from 'vitest';
-import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
+import { createRestartWatch, restartsText } from '#src/cluster/health/restart-watch.ts';
+import { readWarnings } from '#src/cluster/ledger/warning-records.ts';
+import { untold } from '#src/cluster/status/warnings.ts';
 
 const MINUTE = 60_000;
 
@@ -34,4 +36,11 @@ test('starts of another boot, and such as are far apart, are no series', () => {
   for (const count of [1, 2, 3, 4]) start(count, 0, `boot ${count}`);
   for (const count of [5, 6, 7, 8]) start(count, 11 * MINUTE);
   expect(texts()).toEqual([]);
+});
+
+test('what that node says of it itself counts instead, in whatever words', () => {
+  const own = { ...restartsText('n2', 9), text: 'as a later version puts it' };
+  const told = readWarnings(JSON.stringify({ warnings: [own] }))?.warnings ?? [];
+  const other = restartsText('n3', 3);
+  expect(untold([restartsText('n2', 3), other], told)).toEqual([other]);
 });

@@ -100,14 +100,15 @@ test('a service that failed wherever it could run says when it is tried again', 
   const waits = [1, 2].flatMap((node) => statusOf(world, node).waits);
   const what = 'service:web does not start on node1 and node2: start of sim:web failed: it does not start';
   const correct =
-    'where /etc/picket/cluster.xml is wrong about it, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml';
+    'where /etc/picket/cluster.xml is wrong about the service, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml';
   const wayOut = `at once: picket enable service:web; or, ${correct}; or, to stop trying, run: picket disable service:web`;
   expect(waits).toMatchObject([
     {
       what,
       until: expect.any(Number),
-      ends: `the next try, on node1; once the cause is mended, ${wayOut}`,
+      retries: true,
+      ends: `the next try, on node1, succeeds; once the cause is mended, ${wayOut}`,
     },
-    { what, ends: `the next try; once the cause is mended, ${wayOut}` },
+    { what, ends: `the next try succeeds; once the cause is mended, ${wayOut}` },
   ]);
 });

@@ -1,0 +1,68 @@
+/** What stands beside a cause in `picket status` must not lead away from it. */
+import { expect, test } from 'vitest';
+import { wayBack } from '#src/advice/way-back.ts';
+import { whyAway } from '#src/cli/status/nodes.ts';
+import { statusText } from '#src/cli/status/text.ts';
+import type { StatusDocument } from '#src/cluster/api/status.ts';
+import { TONES } from '#src/web/view/tones.ts';
+import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
+
+const text = (status: StatusDocument): string => statusText(status, { palette: TONES, width: 400 });
+const ARMED = { armed: 'yes', why: '', proven: null } as const;
+
+test('a service of a lost node is down since the loss, not since its start', () => {
+  const nodes = [node(1), node(2, { standing: 'lost', since: NOW - 12_000 })];
+  const services = [service('service:db', { owner: 'node2', since: NOW - 600_000 })];
+  expect(text({ ...wounded(), nodes, services })).toMatch(
+    /owner lost .*\(12 s ago\) +waits until node2 is fenced/,
+  );
+});
+
+test('the time of a next try is not told as the end of the wait', () => {
+  const wait = { what: 'it fails', since: NOW, until: NOW + 5_000, ends: 'it succeeds' };
+  expect(text(healthy({ waits: [wait] }))).toContain('until: ');
+  expect(text(healthy({ waits: [{ ...wait, retries: true }] }))).toContain('next try: ');
+});
+
+test('nobody is told that a node can be fenced which has left, or which a waiting node misses', () => {
+  const { view } = healthy();
+  const nodes = [node(1, { fencing: ARMED }), node(2, { fencing: ARMED, standing: 'left', peer: 'left' })];
+  const left = text(healthy({ nodes, view: view && { ...view, members: ['node1'] } }));
+  expect(left).toContain('its picketd was stopped');
+  expect(left).not.toContain('can be fenced');
+  const both = [node(1, { fencing: ARMED }), node(2, { fencing: ARMED })];
+  expect(text(healthy({ nodes: both }))).toContain('can be fenced');
+  expect(text(healthy({ nodes: both, view: null, state: 'joining' }))).not.toContain('can be fenced');
+});
+
+test('a node that has lost its view is not called one that joins, and a full disk is told once', () => {
+  const steps = [{ command: ['df'], on: 'node2' }];
+  const shown = text(
+    healthy({
+      ...{ view: null, state: 'joining', viewEnded: NOW - 5_000 },
+      waits: [{ what: 'no space', since: NOW, until: null, ends: 'df', steps }],
+      ...{ warnings: ['no space: df'], advice: [{ warning: 'no space: df', steps }] },
+    }),
+  );
+  expect(shown).toContain('no view of the cluster since ');
+  expect(shown).not.toContain('joining');
+  expect(shown.match(/no space/g)).toHaveLength(1);
+});
+
+test('beside a link that is down no node has all links up', () => {
+  const links = node(2).links.map((link, index) => ({ ...link, up: index > 0 }));
+  expect(text(healthy({ nodes: [node(1), node(2, { links })] }))).not.toContain('all links up');
+});
+
+test('a service that does not stay up is not simply started', () => {
+  const unsteady = { node: 'node1', since: NOW - 9_000, count: 3, last: NOW, why: 'it ended' };
+  expect(text(healthy({ services: [service('service:web', { unsteady })] }))).toContain('started [unsteady]');
+});
+
+test.each([true, false])(
+  'how a node comes back is not told again, in part, beside it (it boots: %s)',
+  (boots) => {
+    const { text: back, steps } = wayBack('node2', boots);
+    expect(whyAway(node(2, { why: `it went; ${back}`, steps }))).toBe('it went');
+  },
+);
