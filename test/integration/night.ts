@@ -5,6 +5,7 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import { commandLine, type Step } from '#src/advice/step.ts';
+import { whyAway } from '#src/cli/status/nodes.ts';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
@@ -30,10 +31,15 @@ const ETC = '/run/etc';
 /** One thing that status says, and the commands that it proposes for it. */
 export interface Told {
   readonly text: string;
+  /** The part of the text that says what is wrong. */
+  readonly cause: string;
   /** Wall-clock ms; undefined where it does not say. */
   readonly since?: number;
   readonly steps: readonly Step[];
 }
+
+/** Somebody who looks at a node in another way than by status. Resolves with what they miss of what status tells. */
+export type Onlooker = (lab: Lab, node: string, told: Told) => Promise<readonly string[]>;
 
 interface File {
   readonly version: number;
@@ -97,9 +103,11 @@ interface NightOptions {
   readonly disk?: string;
   /** Well above what a loaded machine makes a healthy node wait. */
   readonly deadtime?: string;
+  /** Nothing counts as told before they have seen it, too. */
+  readonly onlooker?: Onlooker | undefined;
 }
 
-async function createNight({ disk, deadtime = '3s' }: NightOptions): Promise<Night> {
+async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): Promise<Night> {
   const lab = await createLab({ password: PASSWORD });
   const bin = `${lab.shared}/bin`;
   await mkdir(bin);
@@ -150,16 +158,19 @@ async function createNight({ disk, deadtime = '3s' }: NightOptions): Promise<Nig
     status,
     async tells(node, pattern, within = 30_000) {
       let last: readonly Told[] = [];
+      let missed: readonly string[] = [];
       return until(
         `${node} tells ${pattern}`,
         async () => {
           last = told(await status(node).catch(() => undefined));
-          return last.find(
+          const found = last.find(
             ({ text, since = 0, steps }) => pattern.test(text) && since > 0 && steps.length > 0,
           );
+          missed = (found && (await onlooker?.(lab, node, found))) ?? [];
+          return missed.length === 0 ? found : undefined;
         },
         within,
-        () => `but\n${last.map(shown).join('\n')}`,
+        () => ['but', ...last.map(shown), ...missed].join('\n'),
         100,
       );
     },
@@ -217,20 +228,27 @@ function told(document: StatusDocument | undefined): readonly Told[] {
   if (document === undefined) return [];
   const { waits, warnings, advice = [], services, nodes } = document;
   return [
-    ...waits.map(({ what, ends, since, steps = [] }) => ({ text: `${what} | ${ends}`, since, steps })),
-    ...warnings.map((text) => {
-      const { since, steps = [] } = advice.find(({ warning }) => warning === text) ?? {};
-      return { text, steps, ...(since !== undefined && { since }) };
-    }),
-    ...services.map(({ id, state, why, since, steps = [] }) => ({
-      text: `${id} ${state}: ${why}`,
+    ...waits.map(({ what, ends, since, steps = [] }) => ({
+      text: `${what} | ${ends}`,
+      cause: what,
       since,
       steps,
     })),
-    ...nodes.map(({ name, standing, why, since, steps = [] }) => ({
-      text: `${name} ${standing}: ${why}`,
+    ...warnings.map((text) => {
+      const { since, steps = [] } = advice.find(({ warning }) => warning === text) ?? {};
+      return { text, cause: text, steps, ...(since !== undefined && { since }) };
+    }),
+    ...services.map(({ id, state, why, since, steps = [] }) => ({
+      text: `${id} ${state}: ${why}`,
+      cause: why,
       since,
       steps,
+    })),
+    ...nodes.map((node) => ({
+      text: `${node.name} ${node.standing}: ${node.why}`,
+      cause: whyAway(node),
+      since: node.since,
+      steps: node.steps ?? [],
     })),
   ];
 }

@@ -17,7 +17,7 @@ async function runningPair(): Promise<TestCluster> {
 
 test('a failover is seen as it happens, without a new look at the page, and told afterwards', async () => {
   const cluster = await runningPair();
-  const { page, complaints } = await (await startWeb(cluster, 'n2'))('look');
+  const { page, complaints } = await startWeb(cluster.socket('n2'))('look');
   await page.locator(on('n1'), { hasText: 'service:a' }).waitFor();
   expect(new URL(page.url()).hash).toBe('');
   await page.evaluate('window.since = "before"');
@@ -37,7 +37,7 @@ test('a failover is seen as it happens, without a new look at the page, and told
 
 test('a fence asks for the name of the node, and its course and end are shown', async () => {
   const cluster = await runningPair();
-  const { page, complaints } = await (await startWeb(cluster, 'n2'))('command');
+  const { page, complaints } = await startWeb(cluster.socket('n2'))('command');
   await page.locator('article[aria-label="n1"] .head').click();
   await page.locator('#panel button', { hasText: 'Fence and reboot' }).click();
   const question = page.locator('#question');
@@ -58,7 +58,7 @@ test('a fence asks for the name of the node, and its course and end are shown', 
 
 test('all nodes are gone through, and each failure is played, by a click', async () => {
   const cluster = await runningPair();
-  const { page, complaints } = await (await startWeb(cluster, 'n1'))('command');
+  const { page, complaints } = await startWeb(cluster.socket('n1'))('command');
   await page.getByRole('button', { name: 'Go through all nodes' }).click();
   await page.locator('.findings').waitFor();
   await page.getByRole('button', { name: 'Play each failure' }).click();
@@ -69,7 +69,7 @@ test('all nodes are gone through, and each failure is played, by a click', async
 
 test('by keyboard: a service is found, asked about and restarted', async () => {
   const cluster = await runningPair();
-  const { page } = await (await startWeb(cluster, 'n1'))('command', {
+  const { page } = await startWeb(cluster.socket('n1'))('command', {
     viewport: { width: 390, height: 800 },
   });
   await page.locator(on('n1'), { hasText: 'service:a' }).waitFor();
@@ -97,7 +97,7 @@ test('while picketd is away the page says what to do, and goes on by itself', as
     heartbeat: 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"',
   });
   const [, n2] = await cluster.startPair();
-  const { page } = await (await startWeb(cluster, 'n2'))('look');
+  const { page } = await startWeb(cluster.socket('n2'))('look');
   await page.locator('.verdict.good').waitFor();
   n2.signal('SIGKILL');
   await n2.ended;

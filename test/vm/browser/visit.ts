@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import { askForLink, webPlaces } from '#src/control/web-links.ts';
-import type { TestCluster } from '#test/daemon/harness.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
 
@@ -24,23 +23,22 @@ export interface Visit {
   readonly complaints: readonly string[];
 }
 
-/** Starts picket-web beside the daemon of a node; it ends with the test. Returns what opens its page. */
-export async function startWeb(
-  cluster: TestCluster,
-  node: string,
-): Promise<(right: 'look' | 'command', options?: BrowserContextOptions) => Promise<Visit>> {
-  const socket = cluster.socket(node);
+/** Starts picket-web beside the daemon with that control socket; it ends with the test, or as `atEnd` says. Returns what opens its page. */
+export function startWeb(
+  socket: string,
+  atEnd: (end: () => void | Promise<void>) => void = onTestFinished,
+): (right: 'look' | 'command', options?: BrowserContextOptions) => Promise<Visit> {
   const child = spawn(`${PICKET_HOME}/bin/picket-web`, ['--socket', socket, '--listen', '127.0.0.1:0'], {
     env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
     stdio: 'ignore',
   });
-  onTestFinished(() => void child.kill('SIGKILL'));
+  atEnd(() => void child.kill('SIGKILL'));
   const places = webPlaces(socket);
   return async (right, options = {}) => {
     const wanted = { right, length: 3_600_000, who: 'erika' };
     const { url } = await until('picket-web', () => askForLink(places.socket, wanted));
     const context = await browser.newContext(options);
-    onTestFinished(() => context.close());
+    atEnd(() => context.close());
     const page = await context.newPage();
     const complaints: string[] = [];
     page.on('pageerror', ({ message }) => complaints.push(message));

@@ -1,0 +1,189 @@
+/**
+ * Failures that leave both hosts up. Each time both of them name the cause, since when it is so, and a command; typed as it stands
+ * there, once its condition holds, the command ends it.
+ */
+import { readFile, writeFile } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+import { type Onlooker, oneNight } from './night.ts';
+
+const LINK = /^link lan0: /;
+
+/** Declares the tests. */
+export function failuresWithBothUp(onlooker?: Onlooker): void {
+  const story = oneNight({ disk: '8m', deadtime: '6s', onlooker });
+
+  test('one of two cables is pulled', async () => {
+    const { night } = story;
+    await night.lab.cutLinks('n2', { only: 'lan0' });
+    const told = await night.both(/^link lan0: down between .* \(n2: no carrier\); lan1 is fine/);
+    await night.lab.heal('n2');
+    for (const { steps } of told) expect(await night.type(steps[0], 'n1')).toContain('state UP');
+    await Promise.all([night.silent('n1', LINK), night.silent('n2', LINK)]);
+  });
+
+  test('one link passes one way only', async () => {
+    const { night } = story;
+    await night.lab.setFaults([{ from: 'n2', to: 'n1', networks: ['lan0'] }]);
+    const told = await night.both(/^link lan0: n1 does not hear n2; lan1 is fine/);
+    await night.lab.setFaults([]);
+    for (const [index, { steps }] of told.entries()) await night.type(steps[0], `n${index + 1}`);
+    await Promise.all([night.silent('n1', LINK), night.silent('n2', LINK)]);
+  });
+
+  test('services do not start, or do not stay up', async () => {
+    const { night } = story;
+    const { shared } = night.lab;
+    const process = (name: string, command: string): string =>
+      `<service name="${name}"><process name="${name}" command="${command}"/></service>`;
+    const address = (ip: string): string =>
+      `<service name="address"><ocf name="ip" provider="heartbeat" agent="IPaddr2" nic="eth0" ${ip}/></service>`;
+    const wrong = [
+      process('missing', `${shared}/shopd`),
+      process(
+        'flaky',
+        `[ -e ${shared}/room ] || { sleep 1; echo too many open files &gt;&amp;2; exit 1; }; exec sleep infinity`,
+      ),
+    ];
+    // It waits for services that may still start.
+    const pushed = night.push({ version: 2, services: [...wrong, address('')].join('\n') });
+
+    const missing = await night.both(/^service:missing does not (start|stay up) on .*shopd: not found/);
+    const flaky = await night.both(/^service:flaky does not (start|stay up) on .*too many open files/);
+    const wait = await night.both(
+      /^service:address does not start on n1 and n2: .*the ip parameter\) is mandatory/,
+    );
+
+    await writeFile(`${shared}/shopd`, '#!/bin/sh\nexec sleep infinity\n', { mode: 0o755 });
+    await writeFile(`${shared}/room`, '');
+    // One that fails again and again is tried again by itself.
+    for (const [{ steps }] of [missing, flaky]) {
+      const again = steps.find(({ command }) => command.includes('enable'));
+      if (again !== undefined) await night.type(again, 'n1');
+    }
+    await pushed;
+    // A wrong parameter is corrected where it stands.
+    const services = [...wrong, address('ip="10.77.0.80"')].join('\n');
+    await night.write('n2', 'cluster.xml', night.xml({ version: 3, services }));
+    await night.type(
+      wait[1].steps.find(({ command }) => command.includes('push')),
+      'n2',
+    );
+    await night.well();
+    await night.push({ version: 4 });
+  });
+
+  test('a service can not be stopped', async () => {
+    const { night } = story;
+    const { shared } = night.lab;
+    const busy = `${shared}/busy`;
+    const script = `#!/bin/sh
+case $1 in
+start) touch /run/busy ;;
+status) [ -e /run/busy ] || exit 3 ;;
+stop) [ ! -e ${busy}.why ] || { cat ${busy}.why >&2; exit 1; }; rm -f /run/busy ;;
+esac
+`;
+    await writeFile(busy, script, { mode: 0o755 });
+    await writeFile(`${busy}.why`, 'device is busy\n');
+    await night.push({
+      version: 5,
+      services: `<service name="busy" domain="on-n1"><script name="busy" file="${busy}"/></service>`,
+    });
+    await night.well();
+    await night.shell('n1', 'picket disable busy');
+    const [, there] = await night.both(/^service:busy failed: .*device is busy/);
+    await night.shell('n1', `rm ${busy}.why`);
+    // Somebody's draft must not decide what is stopped.
+    const inForce = await readFile(`${night.lab.disk('n1')}/etc/cluster.xml`, 'utf8');
+    await night.write('n1', 'cluster.xml', '<cluster');
+    await night.type({ command: /\(there: ([^)]*)\)/.exec(there.text)?.[1]?.split(' ') ?? ['false'] }, 'n1');
+    await night.write('n1', 'cluster.xml', inForce);
+    for (const step of there.steps) await night.type(step, 'n2');
+    await night.well();
+    await night.push({ version: 6 });
+  });
+
+  test('a service needs one that somebody has disabled', async () => {
+    const { night } = story;
+    const shop = `<service name="shop" depend="service:base"><process name="shop" command="exec sleep infinity"/></service>`;
+    await night.push({ version: 7, services: shop });
+    await night.well();
+    // As somebody types it at night.
+    const typo = await night.shell('n1', 'picket disable bse');
+    expect(typo.stderr).toContain('did you mean service:base?');
+    await night.shell('n1', 'picket disable base');
+    const [, there] = await night.both(/^service:shop waits for service:base, on which it depends: disabled/);
+    await night.type(there.steps[0], 'n2');
+    await night.well();
+    await night.push({ version: 8 });
+  });
+
+  test('a service was frozen and forgotten', async () => {
+    const { night } = story;
+    const before = Date.now();
+    await night.shell('n1', 'picket freeze base');
+    const [, there] = await night.both(/^service:base is frozen by \S+: /);
+    expect(there.since).toBeGreaterThanOrEqual(before);
+    await night.type(there.steps[0], 'n2');
+    await Promise.all([night.silent('n1', /is frozen/), night.silent('n2', /is frozen/)]);
+  });
+
+  test('a clock is an hour ahead', async () => {
+    const { night } = story;
+    await night.shell('n2', 'echo 3600000 >/run/clock');
+    const [here] = await night.both(/^the clock of n[12] is 60 min (ahead of|behind) that of n[12]/);
+    for (const step of here.steps) await night.type(step, 'n1');
+    await Promise.all([night.silent('n1', /^the clock/), night.silent('n2', /^the clock/)]);
+  });
+
+  test('a daemon stood still, for less than deadtime', async () => {
+    const { night } = story;
+    await night.shell('n2', 'pid=$(cat /run/picketd.pid); kill -STOP $pid; sleep 2; kill -CONT $pid');
+    const [here] = await night.both(/^n2 stood still for \d\.\d s/);
+    expect(await night.type(here.steps[0], 'n1')).toMatch(/deadtime/);
+    const { stdout } = await night.shell('n1', 'picket events');
+    expect(stdout).not.toContain('pass one way only');
+  });
+
+  test('one node has another cluster.xml of the same version', async () => {
+    const { night } = story;
+    const { configVersion: version } = await night.status('n2');
+    await night.write('n2', 'cluster.xml', night.xml({ version, services: '<service name="other"/>' }));
+    await night.shell('n2', 'picket restart-daemon');
+    const [here] = await night.both(/^\/run\/etc\/cluster\.xml on n2 \(\w+\) differs from version /);
+    for (const one of here.steps.slice(0, 2)) await night.type(one, 'n1');
+    await Promise.all([night.silent('n1', /differs from/), night.silent('n2', /differs from/)]);
+  });
+
+  test('a disk is full', async () => {
+    const { night } = story;
+    const log = `${night.lab.disk('n2')}/shop.log`;
+    // What Picket gives up for a while is used up as well.
+    const fill = night.shell('n2', `until [ -e /run/told ]; do cat /dev/zero >>${log}; sleep 0.2; done`);
+    const change = night.shell('n1', 'picket freeze base');
+    const told = await night.both(/n2 can't store .*no space left on device/);
+    await night.shell('n2', 'touch /run/told');
+    await fill;
+    await night.shell('n2', `rm ${log}`);
+    for (const { steps } of told) expect(await night.type(steps[0], 'n1')).toContain('8.0M');
+    await change;
+    await night.shell('n1', 'picket thaw base');
+    await Promise.all([night.silent('n1', /can't store/), night.silent('n2', /can't store/)]);
+  });
+
+  test('a node was left in standby after some work', async () => {
+    const { night } = story;
+    await night.shell('n1', 'picket standby n2');
+    const [, there] = await night.both(/^n2 is in standby by \S+/);
+    await night.type(there.steps[0], 'n2');
+    await Promise.all([night.silent('n1', /in standby/), night.silent('n2', /in standby/)]);
+  });
+
+  test('somebody locked the cluster and forgot it', async () => {
+    const { night } = story;
+    await night.shell('n1', 'picket lock');
+    const [, there] = await night.both(/^the cluster is locked by \S+/);
+    await night.type(there.steps[0], 'n2');
+    await night.well();
+  });
+}
