@@ -11,8 +11,17 @@ export interface KeptGuest {
   readonly volumes: readonly string[];
 }
 
+/** Answers already given: each change of the ledger asks, and a configuration never changes. */
+const known = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, KeptGuest>>();
+
 /** Guests by their name in libvirt. */
 export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): ReadonlyMap<string, KeptGuest> {
+  const guests = known.get(services) ?? findGuests(services);
+  known.set(services, guests);
+  return guests;
+}
+
+function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, KeptGuest> {
   const found = new Map<string, KeptGuest>();
   for (const { id, resources } of services) {
     const all = resources.flatMap(withChildren);

@@ -2,12 +2,17 @@
 import { isForbidden, placeOf } from './levels.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 
+/** Start orders already worked out: placement asks for every service again and again, and a configuration never changes. */
+const startOrders = new WeakMap<ServiceConfig['resources'], readonly ResourceConfig[]>();
+
 /**
  * All resources of the service in the order in which they start: a parent before its children, the whole subtree of
  * one child before its next sibling, siblings by their types (levels.ts), and in the order of the file within a type.
  */
-export function startOrder(service: ServiceConfig): readonly ResourceConfig[] {
-  return startAll(service.resources, 'service');
+export function startOrder({ resources }: ServiceConfig): readonly ResourceConfig[] {
+  const order = startOrders.get(resources) ?? startAll(resources, 'service');
+  startOrders.set(resources, order);
+  return order;
 }
 
 /**

@@ -19,7 +19,6 @@ import {
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { runsHere } from '#src/guests/definition-here.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
@@ -67,12 +66,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const agreement = () => deps.membership().agreement;
   const ledger = (): Ledger => ledgerInForce(agreement());
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
-  let known: { readonly config: ClusterConfig; readonly guests: ReadonlyMap<string, KeptGuest> } | undefined;
-  /** Guests of the configuration in use. Cached: each change of the ledger asks for every guest. */
-  const kept = (): ReadonlyMap<string, KeptGuest> => {
-    if (known?.config !== config()) known = { config: config(), guests: guestsOf(config()) };
-    return known.guests;
-  };
+  const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const commands = createGuestCommands({ ...deps, self: self.id, agents: node.agents, ports: node.ports });
   // Without this folder nothing is stored, and nobody calls `care`.
   const state = node.guestsFolder;
