@@ -7,6 +7,7 @@ import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
 import { run } from '#test/lab/run.ts';
 import { options } from './lib/args.ts';
+import { installed } from './lib/installed.ts';
 import { rmXml, SURVIVOR, VICTIM } from './lib/services.ts';
 import { progress, report, spread } from './lib/stats.ts';
 
@@ -15,7 +16,7 @@ const HELP = `Usage: npm run bench:check -- [--runs N] [--services K]
 Writes a cluster.xml with K services (1000) and times \`picket check\` of it, from exec to exit. All times in ms.`;
 
 const { numbers } = options(HELP, { runs: 5, services: 1_000 });
-const CLI = join(import.meta.dirname, '../bin/picket');
+const CLI = `${await installed()}/bin/picket`;
 const folder = mkdtempSync(join(tmpdir(), 'picket-bench-check-'));
 try {
   const key = join(folder, 'authkey');

@@ -7,6 +7,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { followEvents } from '#test/lab/control.ts';
 import { options } from './lib/args.ts';
+import { installedDaemon } from './lib/installed.ts';
 import { rmXml, SURVIVOR, VICTIM } from './lib/services.ts';
 import { progress, report } from './lib/stats.ts';
 import { cpuSeconds, memoryMiB } from './lib/usage.ts';
@@ -52,6 +53,7 @@ if (process.env[INSIDE] === undefined) moveInside();
 const cluster = await prepareCluster(
   {
     name: 'bench',
+    command: await installedDaemon(),
     nodes: [SURVIVOR, VICTIM],
     timing: {
       keepalive: `${numbers.keepalive}ms`,

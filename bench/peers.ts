@@ -1,61 +1,94 @@
-/** bench:peers. The same failover by Picket, by Pacemaker with Corosync and by Heartbeat, in one run on one machine. */
-import { setTimeout as sleep } from 'node:timers/promises';
+/** bench:peers. The same failovers by Picket, by Pacemaker with Corosync and by Heartbeat, in one run on one machine. */
+import { existsSync } from 'node:fs';
+import { loadavg } from 'node:os';
 import { labMissing } from '#test/lab/lab.ts';
 import { options } from './lib/args.ts';
-import { bmcStage } from './lib/bmc-stage.ts';
-import { failover, settled } from './lib/failover-run.ts';
-import { progress, report, type Spread, spread } from './lib/stats.ts';
+import { progress, report, spread } from './lib/stats.ts';
 import { heartbeat } from './peers/heartbeat.ts';
-import { pacemaker } from './peers/pacemaker.ts';
-import { measurePeer, peerMissing } from './peers/peer.ts';
+import { pacemaker, quickPacemaker } from './peers/pacemaker.ts';
+import { type Peer, peerContender } from './peers/peer.ts';
+import { type PicketSetup, picketContender } from './peers/picket.ts';
+import { type Contender, measure, type Takeover } from './peers/rounds.ts';
 
-const HELP = `Usage: npm run bench:peers -- [--runs N]
+const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
 
-Needs root. Measures, one after another, SIGKILL of a whole node to the start of its one service on the other node, which fences
-it first through ipmi_sim: Picket (keepalive 200 ms, deadtime 1 s, fence_ipmilan with power_wait=0), and, where they are installed, Pacemaker with
-Corosync (token 1 s, fence_ipmilan with power_wait=0) and Heartbeat (keepalive 200 ms, deadtime 1 s, external/ipmi).
-Installs nothing. ratio = the peer's median by Picket's: above 1, Picket is faster.`;
+Needs root, and installs nothing: a peer that is missing is left out. SIGKILL for a whole node; the other one fences it through
+ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: above 1, Picket is faster.
 
-const { numbers } = options(HELP, { runs: 5 });
+  --runs N   how often (5)
+  --rows     (all)
+    failover   kill to the start of one service; Picket with its built-in fence_ipmi
+    ipmilan    the same, Picket with fence_ipmilan as Pacemaker has it
+    lighter    as failover, but Picket's survivor carries less than the node that dies
+    hundred    fence confirmed to the start of the last of 100 services, the same fence and resource agents for all
+  --peers    (all)
+    pacemaker        Corosync's token 1 s, fence_ipmilan with power_wait=0
+    pacemaker-quick  also what suits two nodes only: consensus 100 ms; and the node stays off. Not in hundred
+    heartbeat        keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
+
+interface Row {
+  readonly picket: PicketSetup;
+  readonly services: number;
+  readonly time: keyof Takeover;
+  readonly peers: readonly Peer[];
+}
+
+const PEERS = [pacemaker, quickPacemaker, heartbeat];
+const ONE = { services: 1, time: 'killToStart', peers: PEERS } as const;
+/** A row for BMCs with a watchdog is `lighter` with `bmcs` in its set-up. */
+const ROWS: readonly Row[] = [
+  { ...ONE, picket: { name: 'failover', agent: 'fence_ipmi' } },
+  { ...ONE, picket: { name: 'ipmilan', agent: 'fence_ipmilan' } },
+  { ...ONE, picket: { name: 'lighter', agent: 'fence_ipmi', isLighter: true } },
+  {
+    picket: { name: 'hundred', agent: 'fence_ipmilan' },
+    ...{ services: 100, time: 'fencedToAllStarted', peers: [pacemaker] },
+  },
+];
+
+const { numbers, lists } = options(HELP, { runs: 5 }, [], {
+  rows: ROWS.map(({ picket }) => picket.name),
+  peers: PEERS.map(({ name }) => name),
+});
 const absent = await labMissing();
 if (absent !== undefined) {
   progress(`bench:peers ${absent}`);
   process.exit(1);
 }
 
-async function measurePicket(): Promise<readonly number[]> {
-  const settings = { services: 1, keepaliveMs: 200, deadtimeMs: 1_000, anchor: true };
-  const times: number[] = [];
-  for (let run = 0; run < numbers.runs; run++) {
-    const stage = await bmcStage(settings, true);
-    try {
-      await stage.boot();
-      await settled(stage, 1, true);
-      await sleep(2_000 + 137 * (run % 7));
-      times.push((await failover(stage, 1)).killToStart);
-      progress(`picket run ${run + 1}: ${times.at(-1)?.toFixed(0)} ms`);
-    } finally {
-      await stage.end();
-    }
-  }
-  return times;
+const skipped: Record<string, string> = {};
+const present = PEERS.filter(({ name, needs }) => {
+  if (!lists.peers.includes(name)) return false;
+  const missing = needs.find((file) => !existsSync(file));
+  if (missing !== undefined) skipped[name] = `${missing} is not installed`;
+  return missing === undefined;
+});
+for (const [name, why] of Object.entries(skipped)) progress(`${name}: left out, ${why}`);
+
+/** Rows with as many services are measured together, and share the runs of their peers. */
+async function compare(services: number, rows: readonly Row[]): Promise<readonly object[]> {
+  const peersOf = (row: Row): readonly Peer[] => row.peers.filter((peer) => present.includes(peer));
+  const own = new Map(rows.map((row) => [row, picketContender(row.picket)]));
+  const peers = [...new Set(rows.flatMap(peersOf))].map(peerContender);
+  const runs = await measure([...own.values()], peers, { services, rounds: numbers.runs });
+  return [...own].map(([row, picket]) => {
+    const figures = ({ name, settings }: Pick<Contender, 'name' | 'settings'>) => ({
+      settings,
+      runs: runs.get(name)?.length,
+      ms: spread((runs.get(name) ?? []).map((times) => times[row.time])),
+    });
+    const ours = figures(picket);
+    const theirs = peersOf(row).map((peer) => {
+      const found = figures(peer);
+      return [peer.name, { ...found, ratio: Math.round((found.ms.median / ours.ms.median) * 100) / 100 }];
+    });
+    return { row: picket.name, time: row.time, picket: ours, peers: Object.fromEntries(theirs) };
+  });
 }
 
-const picket = spread(await measurePicket());
-const peers: Record<
-  string,
-  { readonly settings: string; readonly killToStartMs: Spread; readonly ratio: number }
-> = {};
-const skipped: Record<string, string> = {};
-for (const peer of [pacemaker, heartbeat]) {
-  const missing = await peerMissing(peer);
-  if (missing === undefined) {
-    const killToStartMs = spread(await measurePeer(peer, numbers.runs));
-    const ratio = Math.round((killToStartMs.median / picket.median) * 100) / 100;
-    peers[peer.name] = { settings: peer.settings, killToStartMs, ratio };
-  } else {
-    progress(`${peer.name}: left out, ${missing}`);
-    skipped[peer.name] = missing;
-  }
-}
-report({ bench: 'peers', runs: numbers.runs, picket: { killToStartMs: picket }, peers, skipped });
+const before = loadavg()[0];
+const chosen = ROWS.filter(({ picket }) => lists.rows.includes(picket.name));
+const rows: object[] = [];
+for (const [count, group] of Map.groupBy(chosen, ({ services }) => services))
+  rows.push(...(await compare(count, group)));
+report({ bench: 'peers', runs: numbers.runs, rows, skipped, load: [before, loadavg()[0]] });

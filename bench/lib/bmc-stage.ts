@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Events, followEvents } from '#test/lab/control.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
 import { picketd, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
+import { installed } from './installed.ts';
 import { rmXml, SURVIVOR, stampedAgent, VICTIM } from './services.ts';
 import { type Stage, type StageOptions, timing } from './stage.ts';
 
@@ -20,7 +21,8 @@ async function install(lab: Lab, options: StageOptions, ipmilan: boolean): Promi
     rm: options.rm?.(lab.shared) ?? rmXml(lab.shared, options.services, options.anchor),
     fence: { agent },
   });
-  for (const node of lab.nodes) await lab.install(node, `exec ${picketd(lab, node)}\n`);
+  const home = await installed();
+  for (const node of lab.nodes) await lab.install(node, `exec ${picketd(lab, node, home)}\n`);
 }
 
 /** `ipmilan`: the real fence_ipmilan with power_wait=0; else one ipmitool call per action. Rejects where the lab can't run. */

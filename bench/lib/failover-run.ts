@@ -1,5 +1,6 @@
 /** One failover, measured and checked: nothing may start before the fence has been confirmed. */
 import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { Events } from '#test/lab/control.ts';
 import { until } from '#test/lab/until.ts';
 import { type AgentCall, agentCalls, SURVIVOR, starts, VICTIM } from './services.ts';
 import type { Stage } from './stage.ts';
@@ -36,20 +37,38 @@ function covered(calls: readonly AgentCall[], from: number, to: number): number 
 const isMeasured = (event: ClusterEvent): boolean =>
   event.service !== undefined && event.service !== 'service:anchor';
 
+/** Resolves with the event by which that many services have been reported as started, of those that `counts`. */
+export function allStarted(
+  events: Events,
+  services: number,
+  counts: (event: ClusterEvent) => boolean = () => true,
+): Promise<ClusterEvent> {
+  const started = new Set<string | undefined>();
+  // Each event is looked at once: with a thousand services anything more takes the processors from the daemons.
+  let looked = 0;
+  return until(
+    `${services} services started`,
+    () => {
+      for (const event of events.seen.slice(looked)) {
+        if (event.name === 'service.started' && counts(event)) started.add(event.service);
+        if (started.size >= services) return event;
+      }
+      looked = events.seen.length;
+      return undefined;
+    },
+    120_000,
+    () =>
+      events.seen
+        .slice(-50)
+        .map(({ at, name, message }) => `\n${at} ${name} ${message}`)
+        .join(''),
+    50,
+  );
+}
+
 /** Waits until every service runs where it belongs and both nodes are members. */
 export async function settled(stage: Stage, services: number, anchor: boolean): Promise<void> {
-  const wanted = services + (anchor ? 1 : 0);
-  await stage.events.wait(
-    'all services started',
-    (event) => {
-      if (event.name !== 'service.started') return false;
-      const started = stage.events.seen.filter(
-        (one) => one.name === 'service.started' && one.sequence <= event.sequence,
-      );
-      return new Set(started.map((one) => one.service)).size >= wanted;
-    },
-    60_000,
-  );
+  await allStarted(stage.events, services + (anchor ? 1 : 0));
   await until('their start commands', () => (starts(stage.folder, 0).size >= services ? true : undefined));
 }
 
@@ -74,17 +93,7 @@ export async function failover(stage: Stage, services: number): Promise<Failover
     (event) => after('fence.succeeded')(event) && event.node === VICTIM,
     120_000,
   );
-  const last = await events.wait(
-    'services on the survivor',
-    (event) => {
-      if (!after('service.started')(event) || !isMeasured(event)) return false;
-      const done = events.seen.filter(
-        (one) => after('service.started')(one) && isMeasured(one) && one.sequence <= event.sequence,
-      );
-      return new Set(done.map((one) => one.service)).size >= services;
-    },
-    120_000,
-  );
+  const last = await allStarted(events, services, (event) => event.at >= killed && isMeasured(event));
   const begun = await until('start stamps', () => {
     const found = starts(stage.folder, killed);
     return found.size >= services ? [...found.values()] : undefined;

@@ -4,6 +4,7 @@ import { prepareCluster } from '#src/cli/demo/cluster.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type Events, followEvents } from '#test/lab/control.ts';
+import { installedDaemon } from './installed.ts';
 import { rmXml, SURVIVOR, stampedAgent, VICTIM } from './services.ts';
 import { progress } from './stats.ts';
 
@@ -33,7 +34,7 @@ export interface Stage {
   end(): Promise<void>;
 }
 
-export const timing = ({ keepaliveMs, deadtimeMs }: StageOptions) => ({
+export const timing = ({ keepaliveMs, deadtimeMs }: Pick<StageOptions, 'keepaliveMs' | 'deadtimeMs'>) => ({
   keepalive: `${keepaliveMs}ms`,
   warntime: `${Math.round((keepaliveMs + deadtimeMs) / 2)}ms`,
   deadtime: `${deadtimeMs}ms`,
@@ -47,6 +48,7 @@ export async function loopbackStage(options: StageOptions): Promise<Stage> {
   const cluster = await prepareCluster(
     {
       name: 'bench',
+      command: await installedDaemon(),
       nodes: [SURVIVOR, VICTIM],
       timing: timing(options),
       // The victim dies in every round.

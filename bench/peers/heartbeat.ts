@@ -1,7 +1,8 @@
 /** Heartbeat 3 with haresources and STONITH, at the same keepalive and deadtime as Picket beside it. */
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { file, type Peer, privateFolder } from './peer.ts';
+import { file, privateFolder } from './hosts.ts';
+import type { Peer } from './peer.ts';
 
 function haCf(lab: Lab, node: string): string {
   const peer = lab.nodes.find((one) => one !== node) ?? '';
@@ -10,7 +11,7 @@ function haCf(lab: Lab, node: string): string {
     const other = lab.nodes.find((candidate) => candidate !== one) ?? '';
     return `stonith_host ${one} external/ipmi ${other} ${lab.bmcAddress(other)} ${BMC_USER} s3cret lan`;
   });
-  return `logfile /run/ha.log
+  return `logfile ${lab.folder}/nodes/${node}/rc.log
 keepalive 200ms
 deadtime 1
 warntime 500ms
@@ -49,4 +50,6 @@ export const heartbeat: Peer = {
     const [state, resources] = stdout.split(/\s+/);
     return state === 'active' && resources !== undefined && resources !== '' && resources !== 'transition';
   },
+  // Its log has whole seconds.
+  confirmed: async () => Number.NaN,
 };

@@ -1,11 +1,20 @@
-/** Pacemaker on Corosync, tuned as far as its manuals go: token 1000 ms, no waits in the fence agent. */
+/** Pacemaker on Corosync, tuned: token 1000 ms, no waits in the fence agent, nothing that holds actions back. */
+import { readFile } from 'node:fs/promises';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { file, type Peer, privateFolder } from './peer.ts';
+import { file, privateFolder } from './hosts.ts';
+import type { Peer } from './peer.ts';
 
 const TOKEN_MS = 1_000;
+const ACTIONS_AT_A_TIME = 8;
 
-function corosyncConf(lab: Lab): string {
+interface Tuning {
+  /** How long Corosync waits for the others to agree, after the token was lost. */
+  readonly consensusMs: number;
+  readonly action: 'reboot' | 'off';
+}
+
+function corosyncConf(lab: Lab, { consensusMs }: Tuning): string {
   const nodes = lab.nodes.map(
     (node, index) => `  node {
     ring0_addr: ${lab.address(node, 'lan0')}
@@ -20,6 +29,7 @@ function corosyncConf(lab: Lab): string {
   crypto_cipher: aes256
   crypto_hash: sha256
   token: ${TOKEN_MS}
+  consensus: ${consensusMs}
 }
 nodelist {
 ${nodes.join('\n')}
@@ -35,8 +45,8 @@ logging {
 }`;
 }
 
-/** The configuration both nodes find on their disks: a fence device each, and one resource. */
-function cib(lab: Lab): string {
+/** The configuration both nodes find on their disks: a fence device each, and the resources. */
+function cib(lab: Lab, { action }: Tuning, services: number): string {
   const devices = lab.nodes.map((node) => {
     const values = {
       ip: lab.bmcAddress(node),
@@ -45,49 +55,88 @@ function cib(lab: Lab): string {
       lanplus: '1',
       cipher: '3',
       power_wait: '0',
+      pcmk_host_list: node,
     };
-    const pairs = Object.entries({ ...values, pcmk_host_list: node }).map(
-      ([name, value]) => `<nvpair id="f-${node}-${name}" name="${name}" value="${value}"/>`,
-    );
-    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs.join('')}</instance_attributes></primitive>`;
+    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes></primitive>`;
   });
   const bans = lab.nodes.map(
     (node) => `<rsc_location id="l-${node}" rsc="f-${node}" node="${node}" score="-INFINITY"/>`,
   );
   const nodes = lab.nodes.map((node, index) => `<node id="${index + 1}" uname="${node}"/>`);
-  return `<cib validate-with="pacemaker-3.9" admin_epoch="1" epoch="1" num_updates="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="true"/></cluster_property_set></crm_config><nodes>${nodes.join('')}</nodes><resources>${devices.join('')}<primitive id="r0" class="ocf" provider="picket" type="Stamp"><operations><op id="r0-m" name="monitor" interval="10s"/></operations></primitive></resources><constraints>${bans.join('')}</constraints><rsc_defaults><meta_attributes id="rd"><nvpair id="rd1" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults></configuration><status/></cib>`;
+  const names = Array.from({ length: services }, (_, index) => `r${index}`);
+  const resources = names.map(
+    (name) =>
+      `<primitive id="${name}" class="ocf" provider="picket" type="Stamp"><operations><op id="${name}-m" name="monitor" interval="60s"/></operations></primitive>`,
+  );
+  // Enough to begin all on one node, too little to move them back there.
+  const together = '<rsc_location id="l-all" rsc-pattern="^r" node="n2" score="1"/>';
+  const properties = {
+    'stonith-enabled': 'true',
+    'stonith-action': action,
+    // As many as Picket. By default it runs two actions for each processor, and fewer on a loaded host.
+    'node-action-limit': String(ACTIONS_AT_A_TIME),
+    'load-threshold': '10000%',
+    // Only the first boot waits for this.
+    'dc-deadtime': '3s',
+  };
+  return `<cib validate-with="pacemaker-3.9" admin_epoch="1" epoch="1" num_updates="0"><configuration>
+<crm_config><cluster_property_set id="o">${pairs('o', properties)}</cluster_property_set></crm_config>
+<nodes>${nodes.join('')}</nodes>
+<resources>${[...devices, ...resources].join('')}</resources>
+<constraints>${bans.join('')}${together}</constraints>
+<rsc_defaults><meta_attributes id="rd">${pairs('rd', { 'resource-stickiness': '100' })}</meta_attributes></rsc_defaults>
+<op_defaults><meta_attributes id="od">${pairs('od', { 'record-pending': 'false' })}</meta_attributes></op_defaults>
+</configuration><status/></cib>`;
 }
 
-export const pacemaker: Peer = {
-  name: 'pacemaker',
-  settings: `corosync token ${TOKEN_MS} ms, fence_ipmilan with power_wait=0`,
-  needs: ['/usr/sbin/corosync', '/usr/sbin/pacemakerd', '/usr/sbin/crm_mon', '/usr/sbin/fence_ipmilan'],
-  boot: (lab) =>
-    [
-      privateFolder('/etc/corosync'),
-      privateFolder('/var/lib/corosync'),
-      privateFolder('/var/lib/pacemaker', 'hacluster:haclient', '750'),
-      privateFolder('/var/log/corosync'),
-      privateFolder('/var/log/pacemaker', 'hacluster:haclient', '770'),
-      privateFolder('/usr/lib/ocf/resource.d'),
-      file('/etc/corosync/corosync.conf', corosyncConf(lab)),
-      file('/etc/corosync/authkey', 'k'.repeat(256), '400'),
-      `mkdir -p /usr/lib/ocf/resource.d/picket && cp ${lab.shared}/stamp-ocf.sh /usr/lib/ocf/resource.d/picket/Stamp`,
-      'mkdir -p /var/lib/pacemaker/cib && chown hacluster:haclient /var/lib/pacemaker/cib && chmod 750 /var/lib/pacemaker/cib',
-      file('/var/lib/pacemaker/cib/cib.xml', cib(lab), '600'),
-      'chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml',
-      'corosync -f &',
-      'for _ in $(seq 1000); do corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.02; done',
-      'exec pacemakerd',
-    ].join('\n'),
-  async steady(lab, node) {
-    const { stdout } = await lab.exec(node, ['crm_mon', '-1'], { timeout: 15_000 });
-    if (!/Online: \[ n1 n2 \]/.test(stdout)) return false;
-    const { stdout: state } = await lab.exec(
-      node,
-      ['sh', '-c', 'crmadmin -S $(crmadmin -q -D | sed "s/.* //")'],
-      { timeout: 15_000 },
-    );
-    return state.includes('S_IDLE');
-  },
-};
+function pairs(id: string, values: Readonly<Record<string, string>>): string {
+  return Object.entries(values)
+    .map(([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`)
+    .join('');
+}
+
+function tuned(name: string, tuning: Tuning): Peer {
+  return {
+    name,
+    settings: `token ${TOKEN_MS} ms, consensus ${tuning.consensusMs} ms, fence_ipmilan with power_wait=0, stonith-action=${tuning.action}, ${ACTIONS_AT_A_TIME} actions at a time`,
+    needs: ['/usr/sbin/corosync', '/usr/sbin/pacemakerd', '/usr/sbin/crm_mon', '/usr/sbin/fence_ipmilan'],
+    boot: (lab, _node, services) =>
+      [
+        privateFolder('/etc/corosync'),
+        privateFolder('/var/lib/corosync'),
+        privateFolder('/var/lib/pacemaker', 'hacluster:haclient', '750'),
+        privateFolder('/var/log/corosync'),
+        privateFolder('/var/log/pacemaker', 'hacluster:haclient', '770'),
+        file('/etc/corosync/corosync.conf', corosyncConf(lab, tuning)),
+        file('/etc/corosync/authkey', 'k'.repeat(256), '400'),
+        'mkdir -p /var/lib/pacemaker/cib && chown hacluster:haclient /var/lib/pacemaker/cib && chmod 750 /var/lib/pacemaker/cib',
+        file('/var/lib/pacemaker/cib/cib.xml', cib(lab, tuning, services), '600'),
+        'chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml',
+        'corosync -f &',
+        'for _ in $(seq 1000); do corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.02; done',
+        'exec pacemakerd',
+      ].join('\n'),
+    steady,
+    confirmed,
+  };
+}
+
+/** With the consensus that Corosync derives from its token. */
+export const pacemaker: Peer = tuned('pacemaker', { consensusMs: 1.2 * TOKEN_MS, action: 'reboot' });
+/** corosync.conf(5) calls any consensus above `join` (50 ms) safe for two nodes. `off` does not wait for the power to be back. */
+export const quickPacemaker: Peer = tuned('pacemaker-quick', { consensusMs: 100, action: 'off' });
+
+async function steady(lab: Lab, node: string): Promise<boolean> {
+  const script = `crm_mon -1 --exclude=all --include=nodes | grep -q 'Online: . n1 n2 ' && crmadmin -S $(crmadmin -q -D | sed 's/.* //')`;
+  const { stdout } = await lab.exec(node, ['sh', '-c', script], { timeout: 15_000 });
+  return stdout.includes('S_IDLE');
+}
+
+/** The controller's word, which comes after the fencer's: the later of the two, in Pacemaker's favour. */
+async function confirmed(lab: Lab, node: string): Promise<number> {
+  const log = await readFile(await lab.inside(node, '/var/log/pacemaker/pacemaker.log'), 'utf8');
+  const line = log.split('\n').findLast((one) => /Peer \S+ was terminated/.test(one));
+  const [, day, time] = /^(\w+ +\d+) ([\d:]+\.\d+)/.exec(line ?? '') ?? [];
+  if (time === undefined) throw new Error(`the log of ${node} has no fence with its ms: ${line}`);
+  return Date.parse(`${day} ${new Date().getFullYear()} ${time}`);
+}

@@ -2,7 +2,7 @@
 # The same for heartbeat's haresources.
 state=/run/stamp-r0
 case $1 in
-  start) [ -e "$state" ] || { echo "$(date +%s%N) $(uname -n)" >>"$(cat /run/lab-shared)/starts" && : >"$state"; } ;;
+  start) [ -e "$state" ] || { echo "$(date +%s%N) $(uname -n) r0" >>"$(cat /run/lab-shared)/starts" && : >"$state"; } ;;
   stop) rm -f "$state" ;;
   status) if [ -e "$state" ]; then echo running; else echo stopped; exit 3; fi ;;
 esac

@@ -12,7 +12,7 @@ import { programFile } from '#src/host/installation.ts';
 import type { Host } from '#src/host/ports.ts';
 import { findAddresses } from './addresses.ts';
 import { clusterXml, type Timing } from './cluster-xml.ts';
-import { type LocalNode, localNode } from './node.ts';
+import { type DaemonChoice, type LocalNode, localNode } from './node.ts';
 import { FOLDER_PREFIX } from './power.ts';
 
 export interface Cluster {
@@ -22,7 +22,7 @@ export interface Cluster {
   end(): Promise<void>;
 }
 
-export interface ClusterOptions {
+export interface ClusterOptions extends DaemonChoice {
   readonly name: string;
   readonly nodes: readonly string[];
   readonly timing: Timing;
@@ -30,7 +30,6 @@ export interface ClusterOptions {
   readonly fenceDaemon: string;
   /** The element <rm>, for a cluster in this folder. */
   readonly rm: (folder: string) => string;
-  readonly logLevel?: string;
   /** The text of the fence agent's script, around the command that does the work. */
   readonly wrapAgent?: (command: string, folder: string) => string;
 }
@@ -85,7 +84,7 @@ export async function prepareCluster(
   }
   return {
     folder,
-    nodes: options.nodes.map((name) => localNode(folder, name, ports, options.logLevel)),
+    nodes: options.nodes.map((name) => localNode(folder, name, ports, options)),
     end() {
       guard.stdin.end();
       return ended;

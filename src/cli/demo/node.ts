@@ -22,15 +22,20 @@ export interface LocalNode {
   logTail(lines: number): string;
 }
 
-const DAEMON = commandFile('picketd');
+export interface DaemonChoice {
+  readonly logLevel?: string;
+  /** The command in place of this installation's picketd. */
+  readonly command?: readonly string[];
+}
 
 /** `parent` holds cluster.xml and one folder per node. */
 export function localNode(
   parent: string,
   name: string,
   { clock, random }: Pick<Host, 'clock' | 'random'>,
-  logLevel = 'info',
+  { logLevel = 'info', command = [] }: DaemonChoice = {},
 ): LocalNode {
+  const [program = commandFile('picketd'), ...first] = command;
   const folder = join(parent, name);
   const run = join(folder, 'run');
   const log = join(folder, 'daemon.log');
@@ -55,16 +60,12 @@ export function localNode(
         'boot-id-file': join(folder, 'boot-id'),
         'log-level': logLevel,
       });
-      daemon = spawn(
-        DAEMON,
-        words.flatMap(([key, value]) => [`--${key}`, value]),
-        {
-          cwd: '/',
-          detached: true,
-          stdio: ['ignore', out, out],
-          env: { PATH: process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin' },
-        },
-      );
+      daemon = spawn(program, [...first, ...words.flatMap(([key, value]) => [`--${key}`, value])], {
+        cwd: '/',
+        detached: true,
+        stdio: ['ignore', out, out],
+        env: { PATH: process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin' },
+      });
       daemon.on('error', (error) => ended?.(error.message));
       daemon.on('exit', (code, signal) =>
         ended?.(signal === null ? `exit code ${code}` : `killed by ${signal}`),
