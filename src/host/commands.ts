@@ -8,6 +8,7 @@ import { launchError, launched } from '#src/host/launcher.ts';
 import type { Command, CommandOutcome, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
 import { type Exit, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** Time from TERM to KILL. */
 const KILL_GRACE_MS = 2_000;
@@ -26,6 +27,7 @@ export function createCommands(): Commands {
 }
 
 async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
+  await spawnTurn();
   if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
   let output: Output | undefined;
   try {

@@ -5,9 +5,11 @@ import { launchedIn } from '#src/host/launcher.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { LaunchSpec, ProcessId } from '#src/host/ports.ts';
 import { type Exit, spawnGroup } from '#src/host/spawn.ts';
+import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** `exited` gets words such as `exit code 3`, or `signal SIGKILL`. Rejects with HostError if it can't start. */
 export async function launch(spec: LaunchSpec, exited?: (how: string) => void): Promise<ProcessId> {
+  await spawnTurn();
   const isOwn = isOwnStorage(spec.log);
   const log = openLog(isOwn ? spec.log : '/dev/null');
   try {
