@@ -41,6 +41,7 @@ function options(): DaemonOptions {
 const chosen = options();
 const host = createHost({
   logLevel: chosen.logLevel,
+  runFolder: chosen.run,
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });

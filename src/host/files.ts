@@ -1,5 +1,5 @@
 /** The real Files. What `writeDurably` resolved survives a power cut; what it did not leaves the old content. */
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, readSync, type Stats } from 'node:fs';
 import { mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode, hostError } from '#src/host/host-error.ts';
@@ -28,7 +28,7 @@ export function createFiles(): Files {
       attempt(async () => {
         await mkdir(path, { recursive: true, mode: mode ?? 0o755 });
       }, `make the folder ${path}`),
-    stat: (path) => ignoringAbsent(statOf(path), `look at ${path}`),
+    stat: (path) => ignoringAbsent(stat(path).then(asFileStat), `look at ${path}`),
   };
 }
 
@@ -129,8 +129,7 @@ async function syncFolder(path: string): Promise<void> {
   await folder.sync();
 }
 
-async function statOf(path: string): Promise<FileStat> {
-  const found = await stat(path);
+export function asFileStat(found: Stats): FileStat {
   const kind = found.isFile() ? 'file' : found.isDirectory() ? 'folder' : 'other';
   return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind };
 }

@@ -7,6 +7,7 @@ import { createFiles } from '#src/host/files.ts';
 import { createKernel } from '#src/host/kernel.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
+import { memoryFiles } from '#src/host/memory-files.ts';
 import { createNotify } from '#src/host/notify.ts';
 import type { Host } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
@@ -18,6 +19,8 @@ export interface HostOptions {
   readonly logLevel: LogLevel;
   /** File with a boot id of the node's own, for nodes that share a kernel. */
   readonly bootIdFile?: string;
+  /** Folder of what a boot empties. */
+  readonly runFolder?: string;
   /** A watchdog in place of the one that is asked for. */
   readonly watchdog?: string;
   /** See NotifyOptions. */
@@ -28,13 +31,14 @@ export interface HostOptions {
 export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
   const commands = createCommands();
+  const files = answeringFiles(createFiles(), commands);
   return {
     clock: createClock(),
     random: createRandom(),
     datagrams: createDatagrams(),
     sessions: createSessions(),
     commands,
-    files: answeringFiles(createFiles(), commands),
+    files: options.runFolder === undefined ? files : memoryFiles(files, options.runFolder),
     log,
     kernel: createKernel(options.bootIdFile === undefined ? {} : { bootIdFile: options.bootIdFile }),
     webhooks: createWebhooks(),
