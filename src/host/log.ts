@@ -15,7 +15,9 @@ export interface LogOptions {
   readonly fd?: number;
 }
 
-const SECRETS = ['password', 'passwd', 'passphrase', 'secret', 'key', 'psk', 'token'] as const;
+const SECRETS = new Set(['password', 'passwd', 'passphrase', 'secret', 'key', 'psk', 'token']);
+/** Levels of fields in which secrets are looked for. */
+const LEVELS = 3;
 const PRIORITY: Readonly<Record<number, number>> = { 20: 7, 30: 6, 40: 4, 50: 3 };
 
 /** How the environment of a program wants its log. */
@@ -36,7 +38,6 @@ export function createLog(options: LogOptions): Log {
       base: null,
       timestamp: stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
-      redact: { paths: SECRETS.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]), censor: '***' },
       serializers: { error: shortError, err: shortError },
     },
     options.journal ? withPriority(sink, options.json === true ? (line) => line : readable) : sink,
@@ -46,12 +47,27 @@ export function createLog(options: LogOptions): Log {
 
 function asPort(logger: Logger): Log {
   return {
-    debug: (fields, message) => logger.debug(fields, message),
-    info: (fields, message) => logger.info(fields, message),
-    warn: (fields, message) => logger.warn(fields, message),
-    error: (fields, message) => logger.error(fields, message),
-    child: (fields) => asPort(logger.child(fields)),
+    debug: (fields, message) => logger.debug(masked(fields), message),
+    info: (fields, message) => logger.info(masked(fields), message),
+    warn: (fields, message) => logger.warn(masked(fields), message),
+    error: (fields, message) => logger.error(masked(fields), message),
+    child: (fields) => asPort(logger.child(masked(fields))),
   };
+}
+
+/**
+ * The value with `***` for its secrets; what holds none is not copied. pino's own `redact` would walk each line once for
+ * each name and level, which takes longer than writing it.
+ */
+function masked<T>(value: T, levels = LEVELS): T {
+  if (levels === 0 || typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+  let copy: object | undefined;
+  for (const [name, field] of Object.entries(value)) {
+    const shown = SECRETS.has(name) ? '***' : masked(field, levels - 1);
+    if (Object.is(shown, field)) continue;
+    copy = Object.assign(copy ?? (Array.isArray(value) ? [...value] : { ...value }), { [name]: shown });
+  }
+  return (copy ?? value) as T;
 }
 
 /** Words instead of a stack: an administrator reads this. */

@@ -38,7 +38,7 @@ const CUT_LEFT_ABOVE = 2 * OUTPUT_LIMIT;
 const SHORTEST_PAUSE_MS = 10;
 const LONGEST_PAUSE_MS = 50;
 /** Number of files released since the last look after which the next one comes at once. */
-const MANY = 200;
+const MANY = 500;
 /** Descriptors to look at: an inherited stream is at one of the first; a busy server has thousands of others. */
 const FIRST_DESCRIPTORS = Array.from({ length: 20 }, (_, fd) => fd);
 /** Processes looked at in one turn: heartbeats leave in between. */
@@ -53,6 +53,8 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
   let timer: NodeJS.Timeout | undefined;
   let pause: Millis = SHORTEST_PAUSE_MS;
   let lookAt = 0;
+  /** Time at which the files that are left are cut next. */
+  let leftAt = 0;
   let looking = false;
   /** Number of files released since the last look. */
   let more = 0;
@@ -68,10 +70,18 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
     timer = undefined;
     let cut = false;
     for (const { fd } of running) cut = cutAbove(fd, CUT_RUNNING_ABOVE) || cut;
-    for (const { fd } of left.values()) cut = cutAbove(fd, CUT_LEFT_ABOVE) || cut;
+    if (performance.now() >= leftAt) cut = cutLeft() || cut;
     if (left.size > 0 && !looking && (performance.now() >= lookAt || more > MANY)) look();
     if (running.size + left.size > 0)
       schedule(cut ? SHORTEST_PAUSE_MS : Math.min(2 * pause, LONGEST_PAUSE_MS));
+  }
+
+  /** Their pause does not get short by new commands: while many are started, hundreds are left, and nobody writes there. */
+  function cutLeft(): boolean {
+    let cut = false;
+    for (const { fd } of left.values()) cut = cutAbove(fd, CUT_LEFT_ABOVE) || cut;
+    leftAt = cut ? 0 : performance.now() + LONGEST_PAUSE_MS - SHORTEST_PAUSE_MS;
+    return cut;
   }
 
   function look(): void {
