@@ -23,6 +23,7 @@ import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleaning } from './clean-up.ts';
 import type { Perform } from './migration-runner.ts';
+import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
 import { createOrderRunner } from './order-runner.ts';
 import { createPlacement, type NodeFacts, type Placement } from './placer.ts';
@@ -148,6 +149,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     settled: deps.changed,
     nodeName,
   });
+  // All entries of a batch come in force together, and whoever follows them looks at every service.
+  const cameInForce = oncePerBurst(() => void (stopped || deps.changed()));
   const placing = createPlacement({ ...deps, index, doubtAbout, apply });
   const moving = createRelocation({ ...deps, index, ranks: placing.ranks, apply, nodeName });
 
@@ -178,7 +181,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     if (event.type === 'migrated') clearAway(service, event, result.entry, storing);
     void storing.then((inForce) => {
       if (!inForce || stopped) return;
-      deps.changed();
+      cameInForce();
       for (const order of result.orders) runner.carryOut(id, order, number);
     });
     return result;

@@ -1,0 +1,16 @@
+/** Spares work that is asked for many times in a row, by promises that have resolved together. */
+
+/** The first call of a burst runs `work` at once; all others together run it once more, right after the burst. */
+export function oncePerBurst(work: () => void): () => void {
+  let calls = 0;
+  return () => {
+    calls += 1;
+    if (calls > 1) return;
+    queueMicrotask(() => {
+      const isOwed = calls > 1;
+      calls = 0;
+      if (isOwed) work();
+    });
+    work();
+  };
+}
