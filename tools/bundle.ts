@@ -4,13 +4,27 @@
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { build } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
 
 const ROOT = resolve(import.meta.dirname, '..');
 const folder = resolve(process.argv[2] ?? `${ROOT}/dist`);
 
 /** Some packages are CommonJS and ask for modules of node by `require`, which an ES module has to make for itself. */
 const REQUIRE = `import { createRequire as picketRequire } from 'node:module'; const require = picketRequire(import.meta.url);`;
+
+/**
+ * An `import` of node:http reads all its exports, and so loads the whole of `fetch` for its WebSocket: 20 ms and some
+ * megabytes in each program and thread. As CommonJS it gives only what is asked for.
+ */
+const httpOnDemand: Plugin = {
+  name: 'http-on-demand',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:http$/ }, ({ path }) => ({ path, namespace: 'on-demand' }));
+    bundler.onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => ({
+      contents: `module.exports = process.getBuiltinModule('${path}');`,
+    }));
+  },
+};
 
 rmSync(folder, { recursive: true, force: true });
 const { metafile } = await build({
@@ -38,6 +52,7 @@ const { metafile } = await build({
   format: 'esm',
   platform: 'node',
   target: 'node24',
+  plugins: [httpOnDemand],
   banner: { js: REQUIRE },
   // Smaller, but with all names: a stack trace of a bug report stays readable.
   minifyWhitespace: true,

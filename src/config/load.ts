@@ -35,6 +35,8 @@ export interface LoadResult {
   readonly problems: readonly ConfigProblem[];
   /** Undefined when the file is not even a `<cluster>`. */
   readonly fencePlaces: FencePlaces | undefined;
+  /** The file's first element, where it could be parsed. */
+  readonly root?: XmlElement;
 }
 
 /**
@@ -54,6 +56,7 @@ export function loadConfig(text: string, file: string, agents: AgentRegistry, is
     config: good ? read?.config : undefined,
     problems: discreetProblems(firstProblems(all), text, agents),
     fencePlaces: read?.fencePlaces,
+    root: xml.root,
   };
 }
 

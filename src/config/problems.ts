@@ -33,7 +33,10 @@ export function createProblems(file: string): Problems {
 export function sortProblems(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const once = new Map(problems.map((problem) => [JSON.stringify(problem), problem]));
   return [...once.values()].toSorted(
-    (a, b) => a.line - b.line || a.column - b.column || a.severity.localeCompare(b.severity),
+    (a, b) =>
+      a.line - b.line ||
+      a.column - b.column ||
+      Number(b.severity === 'error') - Number(a.severity === 'error'),
   );
 }
 

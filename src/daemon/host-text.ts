@@ -17,9 +17,9 @@ export interface HostText {
 export type ForHost = HostQuestions | { readonly problems: readonly ConfigProblem[] };
 
 export function questionsFor({ text, name, node }: HostText): ForHost {
-  const { config, fencePlaces, problems } = loadConfig(text, name, agents, true);
+  const { config, fencePlaces, problems, root } = loadConfig(text, name, agents, true);
   if (config === undefined || fencePlaces === undefined) return { problems };
-  const questions = questionsOf({ text, file: name, config, fencePlaces }, agents, node);
+  const questions = questionsOf({ text, file: name, config, fencePlaces, root }, agents, node);
   if (questions.node !== undefined) return questions;
   const found = createProblems(name);
   found.warning({ at: { line: 1, column: 1 }, path: '/' }, `${node} is no node of this file`);

@@ -6,6 +6,7 @@ import { startOrder } from '#src/config/order.ts';
 import { createProblems, type Place } from '#src/config/problems.ts';
 import { secretsOf } from '#src/config/secrets/redactor.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
+import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { checkFenceDelay } from '#src/fencing/delay-check.ts';
 import { resourcePlaces } from './places.ts';
@@ -34,10 +35,12 @@ export interface ReadText {
   readonly file: string;
   readonly config: ClusterConfig;
   readonly fencePlaces: FencePlaces;
+  /** The text as parsed, where that is at hand. */
+  readonly root?: XmlElement | undefined;
 }
 
 export function questionsOf(
-  { text, file, config, fencePlaces }: ReadText,
+  { text, file, config, fencePlaces, root }: ReadText,
   agents: AgentRegistry,
   node: string | undefined,
 ): HostQuestions {
@@ -47,7 +50,7 @@ export function questionsOf(
   const about = { file, cluster: config.name, uses, problems: problems.list };
   const secrets = secretsOf(text, secretAttributes(agents));
   const self = config.nodes.find(({ name }) => name === node);
-  const cluster = parseXml(text, file).root;
+  const cluster = root ?? parseXml(text, file).root;
   if (self === undefined || cluster === undefined)
     return { ...about, secrets, node: undefined, wanted: [], services: [], addresses: new Map() };
   const placeOf = resourcePlaces(cluster, agents);

@@ -144,6 +144,7 @@ export function secretsAmong(
 
 function withoutShownText(values: readonly string[], open: string): readonly string[] {
   const left = new Set(values);
+  if (![...left].some((value) => open.includes(value))) return [...left];
   for (const [word] of open.matchAll(/[\p{L}\p{N}_.-]+/gu)) left.delete(word);
   return [...left];
 }

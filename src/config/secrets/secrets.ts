@@ -60,7 +60,13 @@ export function secretAttributes(
       (agents.find(type)?.attributes ?? []).filter(({ secret }) => secret).map(({ name }) => name),
     ),
   );
-  return (name) => named.has(name) || isSecretName(name);
+  // A long file has the same few names thousands of times.
+  const answers = new Map<string, boolean>();
+  return (name) => {
+    const answer = answers.get(name) ?? (named.has(name) || isSecretName(name));
+    answers.set(name, answer);
+    return answer;
+  };
 }
 
 function inAttributes(text: string, secret: (attribute: string) => boolean): Part[] {

@@ -10,6 +10,7 @@ export interface Position {
 export function createLocator(text: string): (index: number) => Position {
   const starts = [0];
   for (const end of text.matchAll(/\r\n|\n|\r/g)) starts.push(end.index + end[0].length);
+  const hasPairs = /[\uD800-\uDBFF]/.test(text);
   return (index) => {
     let low = 0;
     let high = starts.length - 1;
@@ -20,6 +21,9 @@ export function createLocator(text: string): (index: number) => Position {
     }
     // Bounded, because a file without line ends would be counted from its start for each position.
     const before = text.slice(starts[low], index);
-    return { line: low + 1, column: before.length < 4096 ? [...before].length + 1 : before.length + 1 };
+    return {
+      line: low + 1,
+      column: (hasPairs && before.length < 4096 ? [...before].length : before.length) + 1,
+    };
   };
 }
