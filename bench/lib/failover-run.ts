@@ -38,7 +38,7 @@ const isMeasured = (event: ClusterEvent): boolean =>
   event.service !== undefined && event.service !== 'service:anchor';
 
 /** Resolves with the event by which that many services have been reported as started, of those that `counts`. */
-export function allStarted(
+function allStarted(
   events: Events,
   services: number,
   counts: (event: ClusterEvent) => boolean = () => true,

@@ -2,7 +2,7 @@
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { equipHosts, otherThan, startsOf } from './hosts.ts';
+import { bootAll, equipHosts, otherThan, startsOf } from './hosts.ts';
 import type { Contender } from './rounds.ts';
 
 export interface Peer extends Pick<Contender, 'name' | 'settings'> {
@@ -29,8 +29,7 @@ export function peerContender(peer: Peer): Contender {
       hosts ??= createLab();
       const lab = await hosts;
       if (isNew) await equipHosts(lab, (node) => peer.boot(lab, node, services));
-      for (const node of lab.nodes) await lab.setBootDelay(node, 0);
-      await Promise.all(lab.nodes.map((node) => lab.boot(node)));
+      await bootAll(lab);
       const holder = await until(
         `${peer.name}: both nodes steady, and all services on one`,
         () => steadyHolder(peer, lab, services),

@@ -1,12 +1,13 @@
-/** Picket as a contender: a new cluster for each round, so that the node that dies always carries the same. */
-import { type Events, followEvents } from '#test/lab/control.ts';
+/** Picket as a contender, from its package. */
+import type { StatusDocument } from '#src/cluster/api/status.ts';
+import { followEvents, getStatus } from '#test/lab/control.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
-import { failoverDomain, picketd, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
-import { allStarted } from '../lib/failover-run.ts';
+import { failoverDomain, lastOutput, picketd, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
+import { until } from '#test/lab/until.ts';
 import { installed } from '../lib/installed.ts';
 import { SURVIVOR, VICTIM } from '../lib/services.ts';
 import { timing } from '../lib/stage.ts';
-import { equipHosts } from './hosts.ts';
+import { bootAll, equipHosts, otherThan } from './hosts.ts';
 import type { Contender } from './rounds.ts';
 
 export interface PicketSetup {
@@ -31,42 +32,88 @@ export interface OtherBmcs {
 }
 
 const TIMES = { keepaliveMs: 200, deadtimeMs: 1_000 };
+/** Pause between two looks at the status. */
+const LOOK_MS = 100;
 
 export function picketContender({ name, agent, isLighter = false, bmcs }: PicketSetup): Contender {
   let lab: Lab | undefined;
   let other: OtherBmcs | undefined;
-  let events: Events | undefined;
+
+  async function create(services: number): Promise<Lab> {
+    await end();
+    const home = await installed();
+    const made = await createLab();
+    lab = made;
+    other = await bmcs?.(made);
+    await equipHosts(made, (node) => `exec ${picketd(made, node, home)} ${other?.daemon?.(node) ?? ''}`);
+    await writeKey(made);
+    const fence = { agent, ...other?.fence };
+    await writeCluster(made, { name: 'bench', timing: timing(TIMES), rm: rm(services, isLighter), fence });
+    if (isLighter) await fenceEach(made, home);
+    return made;
+  }
 
   async function end(): Promise<void> {
-    events?.close();
     await other?.end();
     await lab?.destroy();
-    [lab, other, events] = [undefined, undefined, undefined];
+    [lab, other] = [undefined, undefined];
   }
 
   return {
     name,
     settings: `keepalive 200 ms, deadtime 1 s, ${agent}, the survivor carries ${isLighter ? 'less' : 'more'}`,
     async ready(services) {
-      await end();
-      const home = await installed();
-      const hosts = await createLab();
-      lab = hosts;
-      other = await bmcs?.(hosts);
-      await equipHosts(hosts, (node) => `exec ${picketd(hosts, node, home)} ${other?.daemon?.(node) ?? ''}`);
-      await writeKey(hosts);
-      const fence = { agent, ...other?.fence };
-      await writeCluster(hosts, { name: 'bench', timing: timing(TIMES), rm: rm(services, isLighter), fence });
-      await Promise.all(hosts.nodes.map((node) => hosts.boot(node)));
-      const heard = followEvents(await hosts.inside(SURVIVOR, SOCKET));
-      events = heard;
-      await allStarted(heard, services + (isLighter ? 0 : 1));
-      const confirmed = async (): Promise<number> =>
-        (await heard.wait('fence', (event) => event.name === 'fence.succeeded' && event.node === VICTIM)).at;
-      return { lab: hosts, holder: VICTIM, confirmed };
+      // After a takeover the survivor carries all: that suits the next round only where the lighter node is to survive.
+      const hosts = isLighter && lab !== undefined ? lab : await create(services);
+      await bootAll(hosts);
+      const holder = await holderOf(hosts);
+      return { lab: hosts, holder, confirmed: (since) => confirmed(hosts, otherThan(hosts, holder), since) };
     },
     end,
   };
+}
+
+/** A turn of the race is as long as a shot was seen to take; until both nodes have been fenced once, 5 s are assumed. */
+async function fenceEach(lab: Lab, home: string): Promise<void> {
+  await bootAll(lab);
+  for (const node of lab.nodes) {
+    await holderOf(lab);
+    const { code, stderr } = await lab.exec(otherThan(lab, node), [
+      `${home}/bin/picket`,
+      'fence',
+      '--yes',
+      node,
+    ]);
+    if (code !== 0) throw new Error(`picket fence ${node}: ${stderr}`);
+  }
+}
+
+/** Resolves with the node of the measured services, once both nodes are members and everything is started. */
+function holderOf(lab: Lab): Promise<string> {
+  const statusOf = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
+  const isSteady = ({ view, services }: StatusDocument): boolean =>
+    view?.members.length === 2 && services.every(({ state }) => state === 'started');
+  return until(
+    'both nodes members, and all services started',
+    async () => {
+      const seen = await Promise.all(lab.nodes.map(statusOf)).catch(() => []);
+      return seen.every(isSteady)
+        ? (seen[0]?.services.find(({ id }) => id === 'service:r0')?.owner ?? undefined)
+        : undefined;
+    },
+    60_000,
+    () => lastOutput(lab, 2_000),
+    LOOK_MS,
+  );
+}
+
+async function confirmed(lab: Lab, node: string, since: number): Promise<number> {
+  const events = followEvents(await lab.inside(node, SOCKET));
+  try {
+    return (await events.wait('fence', ({ name, at }) => name === 'fence.succeeded' && at >= since)).at;
+  } finally {
+    events.close();
+  }
 }
 
 /** The measured services on the victim; unless it is to be the lighter, one on the survivor that outweighs them all. */

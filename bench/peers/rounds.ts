@@ -1,5 +1,5 @@
 /**
- * Measures several cluster managers in rounds. Booting and joining is mostly waiting, so all do that at once; then each loses a
+ * Measures several cluster managers in rounds. Booting and joining is mostly waiting, so the peers do that at once; then each loses a
  * node in its turn while the others idle. So whatever else the machine does meets all of them alike.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -23,8 +23,8 @@ export interface Cluster {
   readonly lab: Lab;
   /** The node that runs the services. */
   readonly holder: string;
-  /** When the cluster manager of the other node said that the holder is fenced, ms since 1970. */
-  confirmed(): Promise<number>;
+  /** When the cluster manager of the other node said that the holder is fenced, not before `since`; ms since 1970. */
+  confirmed(since: number): Promise<number>;
 }
 
 /** All in ms. */
@@ -46,8 +46,8 @@ class UnsafeStart extends Error {}
 
 /**
  * One takeover for each contender and round, by the contender's name. A round that fails is told and left out, and the
- * contender begins the next one with a new cluster. `own` boot one after the other: Picket takes the wait of a race from
- * how fast its devices have answered, which a crowd of boots would distort.
+ * contender begins the next one with a new cluster. `own` boot one after the other, at first alone: Picket takes the wait of
+ * a race from how fast its devices have been, which a crowd of boots would distort.
  */
 export async function measure(
   own: readonly Contender[],
@@ -62,6 +62,7 @@ export async function measure(
       const boot = (one: Contender): Promise<void> =>
         attempt(one, async () => void clusters.set(one, await one.ready(services)));
       const booting = Promise.all(peers.map(boot));
+      if (round === 1) await booting;
       for (const one of own) await boot(one);
       await Promise.all([booting, sleep(SETTLE_MS)]);
       for (const one of all) {
@@ -123,6 +124,6 @@ async function takeover(name: string, cluster: Cluster, services: number): Promi
     );
   return {
     killToStart: first - killed,
-    fencedToAllStarted: Math.max(...times) - (await cluster.confirmed()),
+    fencedToAllStarted: Math.max(...times) - (await cluster.confirmed(killed)),
   };
 }

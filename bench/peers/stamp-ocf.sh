@@ -2,7 +2,10 @@
 # ocf:picket:Stamp, the simplest OCF resource: its start appends the time, the node and its name to a file that the lab shares.
 state=/run/stamp-$OCF_RESOURCE_INSTANCE
 case $1 in
-  start) [ -e "$state" ] || { echo "$(date +%s%N) $(uname -n) $OCF_RESOURCE_INSTANCE" >>"$(cat /run/lab-shared)/starts" && : >"$state"; } ;;
+  start)
+    read -r node </proc/sys/kernel/hostname
+    read -r shared </run/lab-shared
+    [ -e "$state" ] || { echo "$(date +%s%N) $node $OCF_RESOURCE_INSTANCE" >>"$shared/starts" && : >"$state"; } ;;
   stop) rm -f "$state" ;;
   monitor | status) [ -e "$state" ] || exit 7 ;;
   validate-all) ;;
