@@ -15,6 +15,7 @@ import {
 import { sparingLocks } from './mapped/export-locks.ts';
 import * as filesystems from './mapped/filesystems.ts';
 import { isGfs2, mountingGfs2 } from './mapped/gfs2.ts';
+import { bearingStandstill } from './mapped/gfs2-standstill.ts';
 import { noticingWithdrawal } from './mapped/gfs2-withdrawal.ts';
 import { withLvmlockd } from './mapped/lvmlockd.ts';
 import type { MappedType } from './mapped/mapped-type.ts';
@@ -52,7 +53,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
   const mounted = (table: MappedType, also: AlsoUnmounts): Agent => unmountingOwn(mapped(table), also);
   const shared = (table: MappedType): Agent => {
     const plain = mounted(table, 'none');
-    return noticingWithdrawal(underLocks(plain, mountingGfs2(plain)));
+    return noticingWithdrawal(bearingStandstill(underLocks(plain, mountingGfs2(plain))));
   };
   const group = (table: MappedType): Agent => underLocks(mapped(table), withLvmlockd(mapped(table)));
   const mountpoint = (attributes: Readonly<Record<string, string>>): string => attributes['mountpoint'] ?? '';

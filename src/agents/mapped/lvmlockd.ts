@@ -32,6 +32,7 @@ export function withLvmlockd(agent: Agent): Agent {
 async function begin(operation: Operation): Promise<string | undefined> {
   const outcome = await callSystemctl(operation, ['start', 'lvmlockd.service']);
   if (outcome.kind === 'exited' && outcome.code === 0) return giveLocks(operation);
+  if (outcome.kind === 'cancelled') return 'cancelled';
   const reason = systemctlReason(outcome, operation.timeout);
   return `lvmlockd does not start: ${reason}; on Debian it is in the package lvm2-lockd`;
 }
