@@ -38,6 +38,11 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
   const replays = async (node: string): Promise<number> =>
     [...(await shell(node, 'dmesg')).matchAll(/jid=\d+: Journal replayed in/g)].length;
 
+  /** A file system that has stood still must not have been restarted for that, with all guests on it. */
+  async function hasNotFailed(node: string): Promise<void> {
+    expect(await lab.console(node)).not.toMatch(/gfs2:images of \S+ failed on/);
+  }
+
   /** Resolves when both hosts have the file system mounted, each reads what the other one writes, and both copies of the disk are the same. */
   async function whole(on: string): Promise<void> {
     await guest.settled(on);
@@ -72,6 +77,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(await guest.starts()).toBe(starts + 1);
     expect(await replays(peer)).toBe(before + 1);
+    await hasNotFailed(peer);
     expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
     await guest.returned(host);
     await whole(peer);
@@ -90,6 +96,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(await guest.starts()).toBe(starts + 1);
     expect(await replays(peer)).toBe(before + 1);
+    await hasNotFailed(peer);
   });
 
   test('the replication cable is cut: one host is fenced, once, and the guest goes on', async () => {
