@@ -98,6 +98,8 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
       /^waiting for n1 .*; n1 has power \(its fence device power-n1 reads on\), /,
       60_000,
     );
+    // Every interface is up: only the node that still hears can tell what is wrong.
+    expect(step(await night.tells('n2', /passes one way only/), 'picket status').on).toBe('n1');
     const { stdout } = await night.shell('n1', 'picket events');
     expect(stdout).not.toMatch(/dead: nothing heard for \d{1,3} ms/);
     await night.lab.setFaults([]);

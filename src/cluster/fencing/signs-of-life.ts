@@ -4,7 +4,7 @@
  */
 
 import { type Advice, advise } from '#src/advice/advise.ts';
-import { confirmDown, startDaemon } from '#src/advice/picket.ts';
+import { confirmDown, picket, startDaemon } from '#src/advice/picket.ts';
 import type { Step } from '#src/advice/step.ts';
 import { isOnThisHost } from '#src/config/address-meanings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -130,10 +130,11 @@ export function signOfPower(id: NodeId, sight: Sight): SignOfLife | undefined {
     };
   if (sign === undefined) return undefined;
   if (sight.silent?.has(id) === true) {
-    const look = { command: ['ip', '-brief', 'link'], on: name };
+    // Where links pass one way only, every interface is up, and only the node that still hears can tell.
+    const look = { ...picket('status'), on: name };
     return {
-      what: `${name} has power (${sign}), but its host does not answer ping: its network is cut, or it hangs`,
-      wayOut: advise`its cables and switch ports are mended ("UP" is then printed on ${name} by: ${look})`,
+      what: `${name} has power (${sign}), but its host does not answer ping: its network is cut or passes one way only, or it hangs`,
+      wayOut: advise`its packets arrive here again: look at cables, the switch and firewalls; on ${name}, ${look} says what it sees`,
     };
   }
   return {
