@@ -148,7 +148,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'wire/': ['node:crypto'],
   'fencing/agents/ipmi/lan/': ['node:crypto'],
 };
-const IO_PACKAGES = ['pino'];
+const IO_PACKAGES = ['execa', 'pino'];
 
 /** Only here may code read a clock, arm a timer or roll dice: everybody else is handed the ports. */
 const WORLDLY = ['host', 'daemon'];

@@ -7,7 +7,7 @@ import { launch } from '#src/host/launch.ts';
 import { launchError, launched } from '#src/host/launcher.ts';
 import type { Command, CommandOutcome, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
-import { type Exit, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { type Exit, notStarted, preloadSpawn, type Spawned, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** Time from TERM to KILL. */
@@ -23,6 +23,7 @@ type Cut = 'timed-out' | 'cancelled';
  * 4 s after the timeout; the outcome is `timed-out` or `cancelled` all the same.
  */
 export function createCommands(): Commands {
+  void preloadSpawn();
   return { run, follow, dial, launch, alive: processAlive, groupAlive, signalGroup };
 }
 

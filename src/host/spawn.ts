@@ -1,7 +1,5 @@
 /** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
 
-import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { hostError } from '#src/host/host-error.ts';
 import { createUnsheltered } from '#src/host/oom-score.ts';
@@ -36,48 +34,57 @@ export interface Spawned {
 /** Characters of a line that are handed on; the rest is dropped. */
 const LONGEST_LINE = 8192;
 
+type Execa = typeof import('execa');
+let execa: Promise<Execa> | undefined;
 const unsheltered = createUnsheltered();
+
+/** Reads the library once, ahead of need: the first fence must not wait for the disk that may be failing. */
+export function preloadSpawn(): Promise<Execa> {
+  execa ??= import('execa');
+  return execa;
+}
 
 /** Starts a program. Rejects with HostError when it can't be started. */
 export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
-  const child = create(spec);
+  const library = await preloadSpawn();
+  const child = unsheltered(() =>
+    library.execa(spec.file, [...spec.args], {
+      env: spec.env,
+      extendEnv: false,
+      ...inputOf(spec.input),
+      stdout: typeof spec.stdout === 'number' ? (spec.stdout as 3) : 'pipe', // the types know the descriptors 3 to 9 only
+      stderr: spec.stderr as 3,
+      detached: true,
+      cleanup: false,
+      buffer: false,
+      reject: false,
+    }),
+  );
   const { pid } = child;
-  if (pid === undefined) throw failed(spec, (await once(child, 'error'))[0]);
+  if (pid === undefined) {
+    const failure = await child;
+    throw notStarted(spec, failure.code ?? 'UNKNOWN', failure.originalMessage ?? 'unknown reason');
+  }
   if (typeof spec.stdout !== 'number') readLines(child.stdout, spec.stdout.lines);
-  // The program may be gone when its standard input is written or closed.
+  // The program may be gone when its standard input is closed.
   child.stdin?.on('error', () => {});
-  if (typeof spec.input === 'string') child.stdin?.end(spec.input);
   // The child is not yet reaped, thus in /proc even if it ended already.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
     process: { pid, startTicks },
-    exit: new Promise((resolve) =>
-      // Not `exit`: the last lines of the output may still be in the pipe then.
-      child.once('close', (code, signal) =>
-        resolve(signal === null ? { kind: 'exited', code: code ?? 255 } : { kind: 'signalled', signal }),
-      ),
+    exit: child.then((result) =>
+      result.signal === undefined
+        ? { kind: 'exited', code: result.exitCode ?? 255 }
+        : { kind: 'signalled', signal: result.signal },
     ),
-    unref: () => child.unref(),
+    unref: () => child.nodeChildProcess.unref(),
     closeInput: () => void child.stdin?.end(),
   };
 }
 
-/** Node throws some errors of the system (E2BIG), and tells others later by a child without a pid (ENOENT). */
-function create(spec: SpawnSpec): ChildProcess {
-  const stdio: StdioOptions = [
-    spec.input === undefined ? 'ignore' : 'pipe',
-    typeof spec.stdout === 'number' ? spec.stdout : 'pipe',
-    spec.stderr,
-  ];
-  try {
-    return unsheltered(() => spawn(spec.file, spec.args, { env: spec.env, stdio, detached: true }));
-  } catch (error) {
-    throw failed(spec, error as Error);
-  }
-}
-
-function failed(spec: SpawnSpec, { code = 'UNKNOWN', message }: NodeJS.ErrnoException): HostError {
-  return notStarted(spec, code, message);
+function inputOf(input: SpawnSpec['input']): { stdin: 'ignore' | 'pipe' } | { input: string } {
+  if (typeof input === 'string') return { input };
+  return { stdin: input === undefined ? 'ignore' : 'pipe' };
 }
 
 function readLines(stream: Readable | null, line: (text: string) => void): void {
