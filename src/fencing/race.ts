@@ -76,7 +76,9 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
   const begins = { first: 0, second, unsure: second + longer, last: second + 2 * longer }[place];
   // The sides may count from heartbeats up to a deadtime apart, where only one direction is cut.
   const cycle = second + 3 * longer + pace.deadtime;
-  const margin = place === 'first' ? MARGIN - savedMs(pace) : MARGIN;
+  // A turn that a long `fence_delay` has made longer than a shot needs may be used until its shot just lands in time.
+  const spare = Math.max(0, second - stepOf(pace));
+  const margin = MARGIN + spare - (place === 'first' ? savedMs(pace) : 0);
   // Before the first turn of all, the ping targets have been asked already.
   if (place === 'first' && !cutOff && elapsed >= 0 && elapsed <= margin + lookMs(pace)) return 0;
   if (place === 'second' && !cutOff && pace.peerIsQuick === true && elapsed < second)

@@ -66,6 +66,15 @@ describe('a node waits', () => {
       1_430,
     ],
     ['for its next turn sooner where all is quick', QUICK, 'first', false, 600, 4 * 1_430 + 1_000 - 600],
+    ['not at all when it comes late to a long turn', { configured: 30_000 }, 'first', false, 27_000, 0],
+    [
+      'for its next turn when a long one is nearly over',
+      { configured: 30_000 },
+      'first',
+      false,
+      28_000,
+      102_000,
+    ],
     ['not at all when it comes a little late', {}, 'first', false, 900, 0],
     ['for its next turn when the other may be shooting', {}, 'first', false, 1_500, cycle - 1_500],
     ['for its second turn when it seems to be cut off', {}, 'first', true, 0, cycle],
@@ -105,7 +114,7 @@ test('whatever both believe of themselves, whenever each comes to it: one shot l
     { ...PACE, configured: 30_000 },
     { ...PACE, ...QUICK },
   ];
-  const late = [0, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 60_000];
+  const late = [0, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 27_500, 55_000, 60_000];
   // Two that take themselves for the same would need two different ledgers; see cluster/fencing/race-weights.ts.
   let pairs = 0;
   for (const pace of paces)
