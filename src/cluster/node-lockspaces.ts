@@ -21,7 +21,7 @@ import {
 } from '#src/cluster/lockspaces/shown.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -45,6 +45,11 @@ export interface NodeLockspaces {
   /** Leads them with the coordinator of a view, until that is over. */
   lead(coordinator: Pick<Coordinator, 'view' | 'decisionsBlocked'>): void;
   viewEnded(): void;
+  /**
+   * As coordinator: resolves when a service that depends on others may be told to start. While its storage is being
+   * recovered a start would only hang in it, and take processor time from the recovery. Undefined when it need not wait.
+   */
+  beforeStart(service: string): Promise<void> | undefined;
   /** A member says that somebody there joins or leaves. */
   told(): void;
   /** Lockspaces that this node's kernel has: without the others it may not go on with them. */
@@ -60,6 +65,8 @@ export interface NodeLockspaces {
 
 /** A stop waits until the kernel has ended what it recovers. */
 const ORDER_MS: Millis = 30_000;
+/** Longest time for which a round holds up a start: the service may need nothing of that storage. */
+const START_WAITS_MS: Millis = 3_000;
 const TELL_AGAIN_MS: Millis = 1_000;
 
 export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces {
@@ -199,6 +206,16 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
       rounds?.stop();
       share?.stop();
       rounds = undefined;
+    },
+    beforeStart(service) {
+      if (!isNeeded() || config().services.find(({ id }) => id === service)?.depend.length === 0)
+        return undefined;
+      follow();
+      const round = rounds?.underWay();
+      if (round === undefined) return undefined;
+      const over = new AbortController();
+      void round.finally(() => over.abort());
+      return pause(clock, START_WAITS_MS, over.signal);
     },
     told: () => rounds?.look(),
     here: () => keeper?.names() ?? [],

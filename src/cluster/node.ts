@@ -397,7 +397,7 @@ export class Node implements ClusterControl {
       ...{ configManager: this.#configManager, membership: this.#membership, quorum: this.#quorum },
       ...{ operators: this.#operators, departure: this.#departure, watches: this.#watches },
       ...{ migrations: this.#migrations, merged: this.#merged, ledgerBeforeDoubt: this.#ledgerBeforeDoubt },
-      ...{ agentsGone: this.#fences.agentsGone, fenceTimes: this.#fenceTimes },
+      ...{ agentsGone: this.#fences.agentsGone, fenceTimes: this.#fenceTimes, lockspaces: this.#lockspaces },
       nodeName: (id) => this.#nodeName(id),
       changed: () => this.#ledgerChanged(),
     });

@@ -29,6 +29,7 @@ import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import type { Departure } from './departure.ts';
 import type { Merged } from './merge-reports.ts';
 import type { Watches } from './monitors.ts';
+import type { NodeLockspaces } from './node-lockspaces.ts';
 
 export interface CoordinatingParts {
   readonly node: Pick<NodeDeps, 'ports' | 'log' | 'events' | 'catalog' | 'agents' | 'readBmcTimer'>;
@@ -41,6 +42,7 @@ export interface CoordinatingParts {
   readonly operators: NodeCommands;
   readonly departure: Departure;
   readonly watches: Pick<Watches, 'lifeSign' | 'hosts'>;
+  readonly lockspaces: Pick<NodeLockspaces, 'beforeStart'>;
   readonly migrations: Pick<RunningMigrations, 'progress'>;
   readonly fenceTimes: Pick<FenceTimes, 'offFor'>;
   /** Merged reports from which the view was formed. */
@@ -86,6 +88,8 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
     perform: async (node, service, operation, target) => {
       // Resources that the service needs may not be free yet, also when it is started again in its place.
       if (operation === 'start') await configCoordinator.cleared(service);
+      const recovery = operation === 'start' ? parts.lockspaces.beforeStart(service) : undefined;
+      if (recovery !== undefined) await recovery;
       return rpc.order(view, node, service, operation, target);
     },
     saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),

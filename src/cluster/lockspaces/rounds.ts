@@ -27,6 +27,8 @@ export interface LockspaceRoundsDeps {
 export interface LockspaceRounds {
   /** Looks at all members, and does what is due. Call it when a member has said so, or a node is proven off. */
   look(): void;
+  /** Resolves when the round that is under way is over, or has to wait for something; undefined when none is. */
+  underWay(): Promise<void> | undefined;
   /** Lockspaces as last seen. */
   known(): readonly LockspacePlan[];
   /** Whether that member had a lockspace when it answered last. Before its first answer any may have one. */
@@ -45,6 +47,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
   const holders = new Set<NodeId>(members.map(({ id }) => id));
   let count = 0;
   let isBusy = false;
+  let running: Promise<void> | undefined;
   let isDue = false;
   let isOver = false;
   let cancel: () => void = () => {};
@@ -118,11 +121,12 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
 
   function look(): void {
     isDue = true;
-    if (!isBusy && !isOver) void run();
+    if (!isBusy && !isOver) running = run();
   }
 
   return {
     look,
+    underWay: () => (isBusy ? running : undefined),
     known: () => plans,
     has: (node) => holders.has(node),
     stop() {

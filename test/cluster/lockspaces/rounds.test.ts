@@ -32,3 +32,21 @@ test('none goes on while the view decides nothing, nor when that begins after it
   expect(steps).toEqual(['look', 'look', 'stop']);
   rounds.stop();
 });
+
+test('a round is under way until its members have answered, and not while it waits for a decision', async () => {
+  const timeline = createTimeline();
+  const answer = Promise.withResolvers<LockspaceAnswer>();
+  const rounds = createLockspaceRounds({
+    ...{ view: view(1, 1, 1), order: () => answer.promise, mayDecide: () => false },
+    ...{ absent: () => new Set(), off: () => [], left: () => [], changed: () => {} },
+    clock: createClock(timeline, 0, { over: false }),
+  });
+  expect(rounds.underWay()).toBeUndefined();
+  rounds.look();
+  const round = rounds.underWay();
+  expect(round).toBeInstanceOf(Promise);
+  answer.resolve(JOINING);
+  await round;
+  expect(rounds.underWay()).toBeUndefined();
+  rounds.stop();
+});
