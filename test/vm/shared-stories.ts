@@ -161,15 +161,13 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await ordersOf(lab)).toEqual(before);
   });
 
-  /** Types the command as soon as the host's status names it, and answers its question with yes. */
-  async function followAdvice(node: string, command: string): Promise<void> {
-    await statusWhen(lab, node, `advice: ${command}`, (status) => JSON.stringify(status).includes(command));
-    const { stdout } = await lab.exec(node, ['picket', 'status'], { timeout: PATIENCE_MS });
-    console.log(`${stdout}\n${await shell(node, `${command} --yes 2>&1`)}`);
-    expect.soft(stdout).toContain(command);
+  /** Types the command as soon as the host's status says so, and answers its question with yes. */
+  async function typeWhen(node: string, said: string, command = said): Promise<void> {
+    await statusWhen(lab, node, `status to say: ${said}`, (status) => JSON.stringify(status).includes(said));
+    await shell(node, `${command} --yes`);
   }
 
-  test('a blackout, and one host is back alone: after what status advises it has all that both had written', async () => {
+  test('a blackout, and one host is back alone: after confirm-down and use-data it has all that both had written', async () => {
     const [reached, peer, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
     const host = peerOf(peer);
     const sums = (await write('n1')) + (await write('n2'));
@@ -178,9 +176,10 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
     await lab.powerOn(host);
     guest.boots[host] = await lab.reach(host, guest.boots[host]);
-    await followAdvice(host, `picket confirm-down ${peer}`);
+    // Status gives that one ten minutes to boot; who has seen that it does not need not wait.
+    await typeWhen(host, `${peer} was off, and has been powered on`, `picket confirm-down ${peer}`);
     expect(await guest.starts()).toBe(starts);
-    await followAdvice(host, `picket drbd use-data r0 ${host}`);
+    await typeWhen(host, `picket drbd use-data r0 ${host}`);
     await guest.runsOn(host);
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(await shell(host, 'md5sum /images/n1.log /images/n2.log')).toBe(sums);
