@@ -8,6 +8,6 @@ export function wayBack(node: string, boots: boolean): Advice {
   // From here a host that is off, one whose picketd does not start and one whose packets get lost look the same.
   const look = { ...picket('status'), on: node };
   return boots
-    ? advise`it joins by itself once it has booted. If it does not, nothing of it arrives here (no power, no picketd, or links that are cut or pass one way). On ${node}, ${look} says which`
+    ? advise`it joins by itself once it has booted. If it does not, nothing of it arrives here (no power, no picketd, or links that are cut or pass one way). If ${node} is on, ${look} there says which; else switch it on`
     : advise`to bring it back, on ${node}: ${start} (if that fails, ${look} there says why)`;
 }

@@ -1,4 +1,4 @@
-/** Why no daemon runs here, as far as this host's files show it. */
+/** Why no daemon runs here, as far as this host shows it. */
 import { largeFiles } from '#src/advice/large-files.ts';
 import { commandLine } from '#src/advice/step.ts';
 import { ControlError } from '#src/control/client-error.ts';
@@ -10,10 +10,16 @@ const MEBIBYTE = 1024 * 1024;
 /** What takes more than this part of a disk is worth a look. */
 const LARGE_PART = 0.04;
 
-/** The error, or one that also says what keeps picketd from starting: started as it is, it would end again. */
+/** The error, or one that also says since when picketd is gone, and what keeps it from starting: it would end again. */
 export async function withCause(error: unknown): Promise<unknown> {
   if (!(error instanceof ControlError) || error.kind !== 'no-daemon' || process.getuid?.() !== 0)
     return error;
+  const { lastEndHere } = await import('./doctor/host.ts');
+  const [{ kind, message, problem, code }, end] = await Promise.all([withObstacle(error), lastEndHere()]);
+  return new ControlError(kind, end === undefined ? message : `${message}. ${end}`, problem, code);
+}
+
+async function withObstacle(error: ControlError): Promise<ControlError> {
   const { findAlone } = await import('./doctor/alone.ts');
   const findings = await findAlone(error, createClock().wall());
   // What follows the daemon's own finding does not keep it from starting.

@@ -133,7 +133,12 @@ export function nodeStatus(parts: NodeStatusParts): StatusDocument {
       });
     },
     get lastFailover() {
-      return lastFailover(agreement.ledger, parts.events.after(0), nodeName);
+      return lastFailover(
+        agreement.ledger,
+        parts.events.after(0),
+        nodeName,
+        agreement.activeView !== undefined,
+      );
     },
   };
 }

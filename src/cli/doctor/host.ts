@@ -4,6 +4,7 @@ import { createCommands } from '#src/host/commands.ts';
 import type { Files } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/inspect/host-facts.ts';
 import { lookAtHost } from '#src/inspect/look-at-host.ts';
+import { lastEnd } from './last-end.ts';
 
 const STATE = '/var/lib/picket';
 
@@ -14,4 +15,8 @@ export async function keepsVersion(files: Files): Promise<boolean> {
 
 export function hostHere(files: Files): Promise<HostFacts> {
   return lookAtHost({ clock: createClock(), commands: createCommands(), files }, STATE);
+}
+
+export function lastEndHere(): Promise<string | undefined> {
+  return lastEnd(createCommands());
 }

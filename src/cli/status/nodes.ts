@@ -27,7 +27,8 @@ export function nodeSentences(
   const isLinkDown = status.nodes.some(
     ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
   );
-  const calm = isLinkDown ? 'member' : 'member, all links up';
+  // Without another member nothing is known of the links.
+  const calm = isLinkDown || status.view?.members.length === 1 ? 'member' : 'member, all links up';
   return withoutDeafLinks(status.nodes).map((node): readonly Cell[] => {
     if (status.view === null) {
       const text = [nodeBefore(node, status), ...strangeLinks(node, status)].join('; ');

@@ -3,6 +3,7 @@ import { type Advice, advise } from '#src/advice/advise.ts';
 import { picket } from '#src/advice/picket.ts';
 import { wayBack } from '#src/advice/way-back.ts';
 import type { NodeStatus, StatusDocument } from '#src/cluster/api/status.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 
 /** One line when nodes are away, or when the next failure would leave none; undefined when all are here. */
@@ -16,8 +17,9 @@ export function redundancy(status: StatusDocument): Advice | undefined {
   const missing = isAlone ? [...away, ...resting] : away;
   if (missing.length === 0) return undefined;
   const words = missing.map((node) => {
-    const { name, standby, since: from } = node;
-    if (standby === undefined || away.includes(node)) return `${name} is away since ${since(from, at)}`;
+    const { name, standby } = node;
+    if (standby === undefined || away.includes(node))
+      return `${name} is away since ${since(awaySince(node, status), at)}`;
     const by = standby.who === '' ? '' : ` by ${standby.who}`;
     return `${name} is in standby${by} since ${since(standby.since, at)}`;
   });
@@ -27,6 +29,15 @@ export function redundancy(status: StatusDocument): Advice | undefined {
     .map((node) => endOf(node, away.includes(node)));
   const text = `${isAlone ? 'no redundancy: ' : ''}${words.join(', ')}`;
   return ways.reduce((all, way) => advise`${all}${way}`, advise`${text}`);
+}
+
+/** The record of a node that was fenced is as old as the proof; it has been away since it fell silent. */
+function awaySince(
+  { name, standing, since: recorded }: NodeStatus,
+  { lastFailover }: StatusDocument,
+): Millis {
+  const isItsLoss = (standing === 'lost' || standing === 'fenced') && lastFailover?.node === name;
+  return isItsLoss && lastFailover.back === undefined ? Math.min(recorded, lastFailover.at) : recorded;
 }
 
 /** Empty where Picket waits for something else first, and says so: a fence, a restart, a reboot, a strange key. */

@@ -27,12 +27,16 @@ interface Timed {
 /** A start that comes so long after all others are done waited for something else, such as an operator. */
 const LATER: Millis = 60_000;
 
+/** `inView`: without a view, a fence that has not ended may be one that this node began before it was fenced itself. */
 export function lastFailover(
   ledger: Ledger,
   events: readonly ClusterEvent[],
   nodeName: (id: NodeId) => string,
+  inView = true,
 ): FailoverStatus | undefined {
-  const last = fenceRecords(ledger).findLast(({ record }) => record.state !== 'called-off' || record.booted);
+  const last = fenceRecords(ledger).findLast(({ record }) =>
+    record.state === 'called-off' ? record.booted : inView || record.state === 'fenced',
+  );
   const all = timed(events);
   const confirmed = lastConfirmed(ledger);
   if (confirmed !== undefined && confirmed.at >= (last?.record.began ?? 0)) {

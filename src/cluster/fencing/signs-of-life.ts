@@ -81,7 +81,7 @@ export function whatIsSeen(id: NodeId, sight: Sight): readonly string[] {
   const own = nameOf(sight.self, sight.config);
   const deaf = deafLinks(sight).join(', ');
   if (isCutOff(sight)) return [`no link of ${own} works (${deaf}): it may be ${own} that is cut off`];
-  const silent = `its host does not answer ping: ${name} has no power, or the network to it is cut and it still runs`;
+  const silent = `its host does not answer ping: ${name} has no power or has crashed, or the network to it is cut and it still runs`;
   return [
     ...(sight.silent?.has(id) === true ? [silent] : []),
     ...(deaf === '' ? [] : [`${own} itself can't use every link (${deaf})`]),

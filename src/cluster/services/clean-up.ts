@@ -56,7 +56,7 @@ function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice 
   const stop = commandLine(picket('test', 'stop', id));
   return joined(
     [
-      advise`stop what of it runs on ${where} (there: ${stop}), then: ${disableCleaned(id, nodes)}`,
+      advise`stop what of it runs on ${where} (there: ${stop}; where that fails, mend what it names and type it again), then: ${disableCleaned(id, nodes)}`,
       advise`${picket('enable', id)}`,
     ],
     '; ',

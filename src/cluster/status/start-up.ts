@@ -64,9 +64,9 @@ export function startUpWaits(input: StartUpInput): readonly Wait[] {
       : dark.length === 0
         ? ''
         : `after that time, a person has made sure that ${namesOf(dark, input)} is off`;
-    return [
-      { what, since, until, ...endsWhen(joined([appears(missing, input), advise`${after}`], '; or ')) },
-    ];
+    const ends = joined([appears(missing, input), advise`${after}`], '; or ');
+    // No time is named at which nothing happens.
+    return [{ what, since, until: after === '' ? null : until, ...endsWhen(ends) }];
   }
   const down = joined(
     missing.map((id) => confirmByHand(id, input)),

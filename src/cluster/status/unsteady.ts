@@ -72,7 +72,12 @@ export function unsteadyWait(
   const what = `${id} does not stay up ${words.where}: ${words.why}`;
   // That it runs now promises no end: it has done so each time.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
-  const move = advise`, or move it: ${picket('relocate', id)}`;
+  // With its target the command is still right when the service has moved there by itself meanwhile.
+  const untried = members.filter(
+    (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
+  );
+  const target = untried.length === 1 ? untried.map(nodeName) : [];
+  const move = advise`, or move it: ${picket('relocate', id, ...target)}`;
   const ends = advise`it has run for a minute. Correct what makes it fail${words.everywhere ? '' : move}; or stop it: ${picket('disable', id)}`;
   return [{ what, since, until, ...(until !== null && { retries: true }), ...endsWhen(ends) }];
 }

@@ -71,9 +71,11 @@ function unsteady({ service: { id }, entry, explained, input }: Case, series: Un
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
   const { where, why, everywhere } = unsteadyWords(entry, series, { nodeName, members, last: '' });
-  const elsewhere =
-    !everywhere && explained?.nodes.some(({ eligible, owner }) => eligible && !owner) === true;
-  const move = elsewhere ? [advise`to move it: ${picket('relocate', id)}`] : [];
+  const others = everywhere
+    ? []
+    : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);
+  const target = others.length === 1 ? others.map(({ node }) => node) : [];
+  const move = others.length > 0 ? [advise`to move it: ${picket('relocate', id, ...target)}`] : [];
   const mend = { text: 'once what makes it fail is mended, it stays up by itself', steps: [] };
   const next = [mend, ...move, advise`to stop it: ${picket('disable', id)}`];
   return {

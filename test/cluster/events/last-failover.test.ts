@@ -46,6 +46,12 @@ function afterFence(story: readonly Told[], fence: FenceRecord): FailoverStatus 
   return lastFailover(ledgerOf(record('fence:2-2', fence)), events, (id) => `n${id}`);
 }
 
+test('a node without a view does not tell its own half of a race that it lost as a failover', () => {
+  const ledger = ledgerOf(record('fence:2-2', { ...FENCED, state: 'waiting', ended: null }));
+  expect(lastFailover(ledger, [], (id) => `n${id}`, false)).toBeUndefined();
+  expect(lastFailover(ledger, [], (id) => `n${id}`, true)?.node).toBe('n2');
+});
+
 const WHOLE: FailoverStatus = {
   ...{ id: '2-2', node: 'n2', asked: false, at: T },
   ...{ notice: 5_010, delay: 3_400, fence: 300, start: 400 },

@@ -47,7 +47,7 @@ const DARK = { self: 1, config, peers: [peer], view: undefined, silent: new Set(
 
 test('silence of a host is no proof, and whoever confirms it down is sent to look', () => {
   expect(whatIsSeen(2, DARK)).toEqual([
-    'its host does not answer ping: node2 has no power, or the network to it is cut and it still runs',
+    'its host does not answer ping: node2 has no power or has crashed, or the network to it is cut and it still runs',
   ]);
   const { text, steps } = confirmByHand(2, DARK);
   expect(text).toContain('at the host itself');

@@ -269,7 +269,7 @@ test('a service that does not stay up: how often it failed, and the last reason'
   const answer = await why(world, 1, 'web');
   expect(answer.is).toBe('does not stay up on node2');
   expect(causes(answer)).toMatch(/^it has failed 3 times, the last time: sim:web/);
-  expect(proposed(answer)).toEqual([`picket relocate ${WEB}`, `picket disable ${WEB}`]);
+  expect(proposed(answer)).toEqual([`picket relocate ${WEB} node1`, `picket disable ${WEB}`]);
   expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
 });
 

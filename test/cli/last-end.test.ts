@@ -1,0 +1,21 @@
+/** What is said of a daemon that does not run, from what `systemctl show` prints. */
+import { expect, test } from 'vitest';
+import { lastEnd } from '#src/cli/doctor/last-end.ts';
+
+const AT = 'Fri 2026-12-25 03:10:20 UTC';
+
+test.each([
+  [AT, 1, 0, `It was stopped on ${AT}`],
+  [AT, 1, 78, `It has ended last on ${AT}, with exit code 78`],
+  [AT, 2, 9, `It was ended by signal 9 on ${AT}`],
+  [AT, 1, 214, expect.stringMatching(/refused it real-time scheduling .*CPUSchedulingPolicy=other/)],
+  ['', 0, 0, undefined],
+  ['n/a', 0, 0, undefined],
+])('ended "%s" with code %i and status %i', async (at, code, status, said) => {
+  const stdout = `ExecMainExitTimestamp=${at}\nExecMainCode=${code}\nExecMainStatus=${status}\n`;
+  expect(await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) })).toEqual(said);
+});
+
+test('nothing is said on a host without systemd', async () => {
+  expect(await lastEnd({ run: async () => ({ kind: 'not-started', reason: 'not found' }) })).toBeUndefined();
+});
