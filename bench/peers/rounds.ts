@@ -60,7 +60,13 @@ export async function measure(
     for (let round = 1; round <= rounds; round++) {
       const clusters = new Map<Contender, Cluster>();
       const boot = (one: Contender): Promise<void> =>
-        attempt(one, async () => void clusters.set(one, await one.ready(services)));
+        attempt(one, async () => {
+          const begin = performance.now();
+          clusters.set(one, await one.ready(services));
+          progress(
+            `round ${round}, ${one.name}: ready in ${((performance.now() - begin) / 1_000).toFixed(1)} s`,
+          );
+        });
       const booting = Promise.all(peers.map(boot));
       if (round === 1) await booting;
       for (const one of own) await boot(one);
