@@ -27,7 +27,9 @@ export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
 
 export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
   const where = entry.state === 'error' ? 'any node' : suspects(entry, nodes).join(' or ');
-  return cleanedOn(id, where, suspects(entry, nodes));
+  // The same stop would fail in the same way.
+  const first = entry.state === 'failed' ? 'first remove the cause of that; then ' : '';
+  return advise`${first}${cleanedOn(id, where, suspects(entry, nodes))}`;
 }
 
 export function disableWhenClean(id: string, entry: ServiceEntry, nodes: Nodes): Step {
@@ -56,7 +58,7 @@ function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice 
   const stop = commandLine(picket('test', 'stop', id));
   return joined(
     [
-      advise`stop what of it runs on ${where} (there: ${stop}; where that fails, mend what it names and type it again), then: ${disableCleaned(id, nodes)}`,
+      advise`stop what is left of it on ${where} (there: ${stop}), then: ${disableCleaned(id, nodes)}`,
       advise`${picket('enable', id)}`,
     ],
     '; ',

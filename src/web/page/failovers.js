@@ -69,8 +69,8 @@ function failoverPart(failover) {
 
 /** @param {Span} span @param {number} all */
 function spanPart({ name, ms, text }, all) {
-  // Short ones stay wide enough to be seen.
-  const style = { flexGrow: Math.max(ms / all, 0.02) };
+  // Each has the width of its words, and its share of the rest.
+  const style = { flexGrow: all === 0 ? 1 : ms / all };
   return h('span', { key: name, class: name, style, title: text }, text);
 }
 

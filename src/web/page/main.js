@@ -25,7 +25,8 @@ const icon = /** @type {HTMLLinkElement} */ (document.getElementById('icon'));
 let live;
 /** @type {SessionView | undefined} */
 let session;
-let connected = false;
+/** False once a try has failed, not while the first one is under way. */
+let connected = true;
 
 const desk = createDesk(() => session);
 const panel = createPanel(desk);

@@ -55,6 +55,8 @@ export function eventsPart(events) {
     'section',
     { key: 'events', class: 'wide' },
     h('h2', null, 'Events'),
-    h('div', { class: 'scroll tall', tabindex: 0, role: 'group' }, eventRows(events)),
+    events.length === 0
+      ? h('p', { class: 'dim' }, 'None yet.')
+      : h('div', { class: 'scroll tall', tabindex: 0, role: 'group' }, eventRows(events)),
   );
 }

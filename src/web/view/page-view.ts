@@ -89,7 +89,8 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
       ...{ tone: state?.tone ?? 'plain', state: state?.text ?? '' },
       // Without a view the time is that of a standing that may be long over.
       ...{ since: status.view === null ? '' : (since?.text ?? ''), why: why?.text ?? '' },
-      links: linksOf(node),
+      // Those of a node that has said goodbye count as up for a deadtime more.
+      links: node.standing === 'left' ? [] : linksOf(node),
       fencing: fencingOf(matters.has(node.name) ? armed : undefined),
     };
   });

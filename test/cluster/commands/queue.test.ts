@@ -116,7 +116,7 @@ describe('commands on a service', () => {
     expect(await asked(world, give(world, 'freeze', 2), 1_000)).toMatchObject({
       code: 'AGAIN',
       message: expect.stringMatching(
-        /^service:a is in state failed: stop failed on node1: .*; stop what of it runs on node1 .*, then: picket disable service:a;/,
+        /^service:a is in state failed: stop failed on node1: .*; first remove the cause of that; then stop what is left of it on node1 .*, then: picket disable service:a;/,
       ),
     });
   });

@@ -69,7 +69,7 @@ test.each([
   [{ state: 'stopped', frozen: true }, /picket thaw service:disk, then picket enable/],
   [
     { state: 'failed', owner: 2 },
-    /it is failed: because; stop what of it runs on node2 .*, then: picket disable service:disk;/,
+    /it is failed: because; first remove the cause of that; then stop what is left of it on node2 .*, then: picket disable service:disk;/,
   ],
   [
     { state: 'started', owner: 2, frozen: true },

@@ -92,6 +92,15 @@ test('by keyboard: a service is found, asked about and restarted', async () => {
   expect(await page.evaluate('document.documentElement.scrollWidth <= innerWidth')).toBe(true);
 });
 
+test('while its first answer is on its way the page does not say that there is no connection', async () => {
+  const cluster = await runningPair();
+  const { page } = await startWeb(cluster.socket('n2'))('look');
+  await page.locator('.verdict').waitFor();
+  await page.route('**/live', () => {});
+  await Promise.all([page.waitForRequest('**/live'), page.reload()]);
+  expect(await page.locator('.banner').count()).toBe(0);
+});
+
 test('while picketd is away the page says what to do, and goes on by itself', async () => {
   const cluster = await createCluster({
     heartbeat: 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"',
