@@ -20,6 +20,7 @@ ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: a
     failover   kill to the start of one service; Picket with its built-in fence_ipmi
     ipmilan    the same, Picket with fence_ipmilan as Pacemaker has it
     lighter    as failover, but Picket's survivor carries less than the node that dies
+    watchdog   as lighter, and Picket feeds the watchdogs of the BMCs
     hundred    fence confirmed to the start of the last of 100 services, the same fence and resource agents for all
   --peers    (all)
     pacemaker        Corosync's token 1 s, fence_ipmilan with power_wait=0
@@ -35,11 +36,11 @@ interface Row {
 
 const PEERS = [pacemaker, quickPacemaker, heartbeat];
 const ONE = { services: 1, time: 'killToStart', peers: PEERS } as const;
-/** A row for BMCs with a watchdog is `lighter` with `bmcs` in its set-up. */
 const ROWS: readonly Row[] = [
   { ...ONE, picket: { name: 'failover', agent: 'fence_ipmi' } },
   { ...ONE, picket: { name: 'ipmilan', agent: 'fence_ipmilan' } },
   { ...ONE, picket: { name: 'lighter', agent: 'fence_ipmi', isLighter: true } },
+  { ...ONE, picket: { name: 'watchdog', agent: 'fence_ipmi', isLighter: true, feedsBmc: true } },
   {
     picket: { name: 'hundred', agent: 'fence_ipmilan' },
     ...{ services: 100, time: 'fencedToAllStarted', peers: [pacemaker] },

@@ -16,52 +16,47 @@ export interface PicketSetup {
   readonly agent: 'fence_ipmi' | 'fence_ipmilan';
   /** Whether the survivor carries less than the node that dies, and so is the second in their race. */
   readonly isLighter?: boolean;
-  /**
-   * Gives the hosts other BMCs than the lab's ipmi_sim, such as ones with a watchdog: called for each new lab before its
-   * nodes boot. Their `off` has to go through the lab's power, by whose log each run is checked.
-   */
-  readonly bmcs?: (lab: Lab) => Promise<OtherBmcs>;
+  /** Whether the hosts feed the watchdogs of their BMCs, which are the lab's small ones then: ipmi_sim has none that works. */
+  readonly feedsBmc?: boolean;
 }
 
-export interface OtherBmcs {
-  /** Attributes of both fence devices, over those that reach ipmi_sim. */
-  readonly fence?: Readonly<Record<string, string>>;
-  /** Further words for the command line of a node's picketd. */
-  readonly daemon?: (node: string) => string;
-  end(): Promise<void>;
-}
-
+const WATCHDOG_MS = 60_000;
 const TIMES = { keepaliveMs: 200, deadtimeMs: 1_000 };
 /** Pause between two looks at the status. */
 const LOOK_MS = 100;
 
-export function picketContender({ name, agent, isLighter = false, bmcs }: PicketSetup): Contender {
+export function picketContender({
+  name,
+  agent,
+  isLighter = false,
+  feedsBmc = false,
+}: PicketSetup): Contender {
   let lab: Lab | undefined;
-  let other: OtherBmcs | undefined;
 
   async function create(services: number): Promise<Lab> {
     await end();
     const home = await installed();
-    const made = await createLab();
+    const made = await createLab(feedsBmc ? { smallBmc: { watchdogMs: WATCHDOG_MS } } : {});
     lab = made;
-    other = await bmcs?.(made);
-    await equipHosts(made, (node) => `exec ${picketd(made, node, home)} ${other?.daemon?.(node) ?? ''}`);
+    const watchdog = (node: string): string => (feedsBmc ? `--watchdog ${made.watchdogFile(node)}` : '');
+    await equipHosts(made, (node) => `exec ${picketd(made, node, home)} ${watchdog(node)}`);
     await writeKey(made);
-    const fence = { agent, ...other?.fence };
-    await writeCluster(made, { name: 'bench', timing: timing(TIMES), rm: rm(services, isLighter), fence });
-    if (isLighter) await fenceEach(made, home);
+    await writeCluster(made, {
+      ...{ name: 'bench', timing: timing(TIMES), rm: rm(services, isLighter), fence: { agent } },
+      ...(feedsBmc && { watchdogMs: WATCHDOG_MS }),
+    });
+    if (isLighter && !feedsBmc) await fenceEach(made, home);
     return made;
   }
 
   async function end(): Promise<void> {
-    await other?.end();
     await lab?.destroy();
-    [lab, other] = [undefined, undefined];
+    lab = undefined;
   }
 
   return {
     name,
-    settings: `keepalive 200 ms, deadtime 1 s, ${agent}, the survivor carries ${isLighter ? 'less' : 'more'}`,
+    settings: `keepalive 200 ms, deadtime 1 s, ${agent}, the survivor carries ${isLighter ? 'less' : 'more'}${feedsBmc ? ', BMCs with watchdogs' : ''}`,
     async ready(services) {
       // After a takeover the survivor carries all: that suits the next round only where the lighter node is to survive.
       const hosts = isLighter && lab !== undefined ? lab : await create(services);
