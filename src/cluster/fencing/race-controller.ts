@@ -60,8 +60,8 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   let sign: string | undefined;
   /** Whether a ping target answered a moment ago: it need not be asked again before a shot that can't wait. */
   let isFresh = false;
-  /** Until when a shot may leave out of turn, as the peer's watchdog was not fed; monotonic ms. */
-  let unopposedUntil: Millis = -Infinity;
+  /** When the BMC of the peer was asked, and showed that the peer can't shoot; monotonic ms. */
+  let unopposedAt: Millis = -Infinity;
 
   function elapsed(place: Place): Millis {
     const times = deps.times();
@@ -75,13 +75,17 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   function left(place: Place): Millis {
-    if (clock.now() <= unopposedUntil) return 0;
     return untilTurn(pace(), place, sign !== undefined, elapsed(place));
   }
 
   /** Time until a shot has landed that the peer may have sent out of turn, as this node did not feed its watchdog. */
   function owedForStandstill(): Millis {
     return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());
+  }
+
+  /** Whether a shot may leave out of turn. This node has fed since before it asked, so the peer can't find the same of it. */
+  function isUnopposed(): boolean {
+    return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeShot() <= unopposedAt;
   }
 
   function peerSilence(): PeerSilence | undefined {
@@ -96,8 +100,8 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     if (deps.grace() > 0 && grace > 0) await pause(clock, grace, cancel);
     const timing = (): ClusterConfig['heartbeat'] => config().heartbeat;
     const found = await findUnfed({ read: deps.readPeerTimer, silence: peerSilence, timing, clock }, cancel);
-    if (found === undefined || clock.now() > found.askedAt + MARGIN) return undefined;
-    unopposedUntil = found.askedAt + MARGIN;
+    unopposedAt = found?.askedAt ?? -Infinity;
+    if (found === undefined || !isUnopposed()) return undefined;
     const seconds = (found.unfedFor / 1_000).toFixed(1);
     return `it has not fed the watchdog of its BMC for ${seconds} s, so it shoots nobody`;
   }
@@ -121,7 +125,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       const [owed, inTurn] = [owedForStandstill(), left(mine.place)];
       const why = owed > inTurn ? STOOD_STILL : whyWait(mine, inTurn);
       const delay = Math.max(owed, inTurn);
-      return { delay, why, ...(delay > owed && { shortcut }) };
+      return { delay, why, ...(delay > 0 && { shortcut }) };
     },
     async againPermitted() {
       const { place } = turn();
@@ -131,7 +135,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     },
     async permit(cancel) {
       const { place } = turn();
-      const wait = (): Millis => Math.max(owedForStandstill(), left(place));
+      const wait = (): Millis => (isUnopposed() ? 0 : Math.max(owedForStandstill(), left(place)));
       for (let ms = wait(); ms > 0 && !cancel.aborted; ms = wait())
         await pause(clock, Math.max(ms, 1), cancel);
       const isKnown = isFresh && place === 'first';
