@@ -6,7 +6,7 @@ const AT = 'Fri 2026-12-25 03:10:20 UTC';
 
 test.each([
   [AT, 1, 0, `It was stopped on ${AT}`],
-  [AT, 1, 78, `It has ended last on ${AT}, with exit code 78`],
+  [AT, 1, 78, `It last ended on ${AT}, with exit code 78`],
   [AT, 2, 9, `It was ended by signal 9 on ${AT}`],
   [AT, 1, 214, expect.stringMatching(/refused it real-time scheduling .*CPUSchedulingPolicy=other/)],
   ['', 0, 0, undefined],

@@ -24,6 +24,6 @@ function readEnd(shown: string): string | undefined {
   if (at === undefined || at === 'n/a' || status === undefined) return undefined;
   if (code !== EXITED) return `It was ended by signal ${status} on ${at}`;
   if (status === '0') return `It was stopped on ${at}`;
-  if (status !== NO_SCHEDULER) return `It has ended last on ${at}, with exit code ${status}`;
+  if (status !== NO_SCHEDULER) return `It last ended on ${at}, with exit code ${status}`;
   return `The kernel refused it real-time scheduling on ${at}: systemctl edit picket, and write below [Service]: CPUSchedulingPolicy=other and CPUSchedulingPriority=0`;
 }

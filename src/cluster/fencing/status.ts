@@ -2,7 +2,7 @@
 import { type Advice, advise, joined } from '#src/advice/advise.ts';
 import type { FenceStatus } from '#src/cluster/api/fencing-status.ts';
 import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
-import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, isMute } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -130,9 +130,10 @@ function fenceWait(
   }
   if (run.attempts > 0) {
     const failed = `failed ${times(run.attempts)}, ${run.attempts > 1 ? 'the last time ' : ''}with ${run.lastError}`;
+    const look = isMute(run) ? `: see to the power of ${name}, its cables and the switch` : '';
     return run.state === 'running'
-      ? wait(`${failed}; the next try is under way`, off)
-      : wait(failed, nextTry(run.retryAt, now), run.retryAt);
+      ? wait(`${failed}; the next try is under way`, `${off}${look}`)
+      : wait(failed, `${nextTry(run.retryAt, now)}${look}`, run.retryAt);
   }
   if (run.state === 'waiting') return wait(`waits: ${run.lastError}`, `it goes on, and ${off}`, run.retryAt);
   return wait('is under way', off);

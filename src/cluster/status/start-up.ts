@@ -81,7 +81,9 @@ export function startUpWaits(input: StartUpInput): readonly Wait[] {
 function appears(missing: readonly NodeId[], input: StartUpInput): Advice {
   const reasons = missing.map((id) => signOfPower(id, input)?.wayOut ?? advise``);
   const unexplained = missing.filter((_, index) => reasons[index]?.text === '');
-  const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} appears`;
+  const isDark = (id: NodeId): boolean => input.silent?.has(id) === true && input.booting?.has(id) !== true;
+  const how = unexplained.some(isDark) ? ': switch it on, or see to its cables and the switch' : '';
+  const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} appears${how}`;
   return joined([mendOwnLinks(input), ...reasons, others], '; ');
 }
 

@@ -80,6 +80,14 @@ describe('a node without a view', () => {
     });
   });
 
+  test('of a host that answers no ping, names the power and the cables first', () => {
+    const decision = { kind: 'wait-for-all', missing: [2] } as const;
+    const [wait] = waits({ ...starting({ kind: 'start-up', decision }), silent: new Set([2]) });
+    expect(wait?.ends).toMatch(
+      /^node2 appears: switch it on, or see to its cables .*picket confirm-down node2/,
+    );
+  });
+
   test('does not propose to call down whom it has just switched on', () => {
     const decision = { kind: 'wait-for-all', missing: [2] } as const;
     const [wait] = waits({ ...starting({ kind: 'start-up', decision }), booting: new Set([2]) });
