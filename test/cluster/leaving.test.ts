@@ -67,7 +67,7 @@ test('while a service is in error nobody leaves, and whoever wants to is told wh
     words = answer;
   });
   await timeline.run(30_000, () => {});
-  expect(words).toContain('service:web (it runs twice; stop what of it');
+  expect(words).toContain('service:web (it runs twice; stop what is left of it');
   expect(said).toEqual(['leaving', 'member']);
 });
 

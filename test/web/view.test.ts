@@ -47,6 +47,27 @@ test('the lost node comes first, with the command that helps, then what has fail
   });
 });
 
+test('a node without a view does not show the fence that it had begun before it lost the race', () => {
+  const status = wounded();
+  expect(pageView(status, []).fences.rows).not.toEqual([]);
+  const alone = pageView({ ...status, view: null, lastFailover: undefined }, []);
+  expect([alone.fences.rows, alone.failovers]).toEqual([[], []]);
+});
+
+test('a node that was fenced for its full disk is not promised to join by itself', () => {
+  const status = wounded();
+  const nodes = status.nodes.map((one) => (one.local ? one : { ...one, standing: 'fenced' as const }));
+  const lastFailover = {
+    ...{ id: '2-2', node: 'node2', at: NOW, asked: false, services: [] },
+    ...{ notice: null, delay: 0, fence: 200, start: null },
+    why: 'cannot write /var/lib/picket/ledger: no space left on device (ENOSPC)',
+  };
+  const { troubles } = pageView({ ...status, nodes, lastFailover, waits: [], advice: [] }, []);
+  expect(troubles.flatMap(told)).toContainEqual(
+    expect.stringMatching(/its disk was full.*\[picket status\]/),
+  );
+});
+
 test.each(Object.keys(SITUATIONS))(
   '%s: each service stands once, under a node that there is or none',
   (name) => {

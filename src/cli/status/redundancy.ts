@@ -26,7 +26,7 @@ export function redundancy(status: StatusDocument): Advice | undefined {
   // One that is alive and can't be understood has a warning, which says what helps.
   const ways = missing
     .filter(({ name }) => !advice.some((one) => one.node === name && one.deviceFault === undefined))
-    .map((node) => endOf(node, away.includes(node)));
+    .map((node) => ownFault(node, status) ?? endOf(node, away.includes(node)));
   const text = `${isAlone ? 'no redundancy: ' : ''}${words.join(', ')}`;
   return ways.reduce((all, way) => advise`${all}${way}`, advise`${text}`);
 }
@@ -38,6 +38,17 @@ function awaySince(
 ): Millis {
   const isItsLoss = (standing === 'lost' || standing === 'fenced') && lastFailover?.node === name;
   return isItsLoss && lastFailover.back === undefined ? Math.min(recorded, lastFailover.at) : recorded;
+}
+
+/** A node that was fenced for its full disk meets the same disk after its boot. */
+function ownFault(
+  { name, standing, peer }: NodeStatus,
+  { lastFailover }: StatusDocument,
+): Advice | undefined {
+  const isAway = standing === 'fenced' && peer !== 'up' && peer !== 'late' && lastFailover?.node === name;
+  if (!isAway || lastFailover.why?.includes('ENOSPC') !== true) return undefined;
+  const look = { ...picket('status'), on: name };
+  return advise`: its disk was full, and picketd can't start before there is room. On ${name}, ${look} says where to make it`;
 }
 
 /** Empty where Picket waits for something else first, and says so: a fence, a restart, a reboot, a strange key. */

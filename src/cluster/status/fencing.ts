@@ -37,7 +37,8 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   const proven = lastFenceTest(input.ledger, target.id);
   const fenced = (armed: NodeFencing['armed'], why: string): NodeFencing => ({ armed, why, proven });
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
-  const fence = fenceOfLost(target.id, input.ledger);
+  // Without a view this node fences nobody, whatever it had begun before.
+  const fence = input.view === undefined ? undefined : fenceOfLost(target.id, input.ledger);
   if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing it fails: ${fence.lastError}`);
   const failed = failedFence(target.id, input.ledger);
   if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);

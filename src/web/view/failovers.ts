@@ -12,12 +12,17 @@ import type { FailoverView } from './model.ts';
 
 const SHOWN = 10;
 
+/** Without a view, a fence that has not ended is one that nobody goes on with: this node may have lost that race. */
+export function standingFences({ fences, view }: StatusDocument): readonly FenceStatus[] {
+  return view === null ? fences.filter(({ ended }) => ended !== null) : fences;
+}
+
 export function failoversOf(
   status: StatusDocument,
   events: readonly ClusterEvent[],
 ): readonly FailoverView[] {
   const last = status.lastFailover;
-  const earlier = status.fences
+  const earlier = standingFences(status)
     .filter(({ id, state }) => state !== 'called-off' && id !== last?.id)
     .slice(0, SHOWN - 1)
     .flatMap((fence) => earlierOf(fence, status, events) ?? []);

@@ -10,7 +10,7 @@ import { clockTime } from '#src/cli/times.ts';
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/cluster/api/status.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
-import { failoversOf } from './failovers.ts';
+import { failoversOf, standingFences } from './failovers.ts';
 import type { Cell, NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
 import { TONES, tableOf } from './tones.ts';
 import { troublesOf } from './troubles.ts';
@@ -32,7 +32,7 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
     services: servicesOf(status),
     away: isAway(status),
     failovers: failoversOf(status, events),
-    fences: tableOf(fenceRows(status, status.fences, TONES)),
+    fences: tableOf(fenceRows(status, standingFences(status), TONES)),
     fencing: tableOf(fencingRows(status, TONES)),
     lockspaces: tableOf(lockspaceRows(status, TONES)),
     disks: (status.degraded ?? []).map(({ service, resource, why, percent }) => ({

@@ -161,7 +161,7 @@ describe('a service that depends on another, hard', () => {
     const waits = statusOf(world, coordinator).waits.map(({ what, ends }) => `${what}; ${ends}`);
     expect(waits).toContainEqual(expect.stringContaining(`${DISK} stops after ${GUEST} (failed: clean up`));
     expect(waits).toContainEqual(
-      expect.stringContaining(`what depends on it has stopped there; ${GUEST}: stop what`),
+      expect.stringContaining(`what depends on it has stopped there; ${GUEST}: first remove the cause`),
     );
     world.services.cleanUp(GUEST, 1);
     await order(world, { verb: 'disable', service: 'guest' });
