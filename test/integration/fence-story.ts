@@ -39,14 +39,14 @@ export const IPMILAN: Driver = {
 function lost(node: string, by: string, state: string): RegExp {
   return new RegExp(
     `${node} is lost, and its services wait until it is fenced; fencing by ${by} ${state}.*` +
-      `\\n.*\\n(.*until:.*\\n)?.*ends when:.*(\\n +or: .*)*(picket confirm-down ${node}|switch ${node} off by hand)`,
+      `\\n.*\\n(.*(until|next try):.*\\n)?.*ends when:.*(\\n +or: .*)*(picket confirm-down ${node}|switch ${node} off by hand)`,
   );
 }
 
 /** `words` are what the last attempt met. What lasts ends with the way out, as an operator needs it. */
 export const statusSays = {
   failing: (node: string, by: string, device: string, words: RegExp): RegExp =>
-    lost(node, by, `failed (once|twice|\\d+ times), the last time with ${device}: .*(${words.source})`),
+    lost(node, by, `failed (once,|(twice|\\d+ times), the last time) with ${device}: .*(${words.source})`),
   /** Without a way out: the node may be heard again meanwhile. */
   shooting: (node: string, by: string): RegExp =>
     new RegExp(`${node} is lost, and its services wait until it is fenced; fencing by ${by} is under way`),
