@@ -8,7 +8,11 @@ import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
 const FILES = scenarioFiles();
 
 /** Scope and fields of all events that the nodes have told, by name. */
-const told = vi.hoisted(() => new Map<string, Set<string>>());
+const told = vi.hoisted(() => {
+  // Files share their modules: a simulator that another one has loaded would not have the mock.
+  vi.resetModules();
+  return new Map<string, Set<string>>();
+});
 
 vi.mock('#src/cluster/api/event-log.ts', async (original) => {
   const real = await original<typeof import('#src/cluster/api/event-log.ts')>();

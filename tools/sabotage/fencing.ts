@@ -150,6 +150,11 @@ export const FENCING: readonly Sabotage[] = [
         find: 'return Math.max(0, begins + Math.max(missed, cutOff ? 1 : 0) * cycle - elapsed);',
         replace: 'return 0;',
       },
+      {
+        file: 'fencing/race.ts',
+        find: 'return Math.max(0, second - savedMs(pace) - elapsed);',
+        replace: 'return 0;',
+      },
     ],
     seeds: 50,
     nodes: 2,

@@ -252,17 +252,20 @@ export function createRelocation(deps: MovingDeps): Relocation {
     }
   }
 
-  /** Whether an earlier service of the group prefers `from`: the two would drag each other to and fro for ever. */
+  /**
+   * Whether another service of the group would draw this one back, again and again for ever: one that can't come along,
+   * as it has failed, or an earlier one that prefers `from`.
+   */
   function isHeldBack(service: ServiceConfig, from: NodeId, to: NodeId): boolean {
     const { domains } = deps.config();
     return index()
       .together(service)
-      .some(
-        (other) =>
-          index().compare(other, service) < 0 &&
-          runs(index().entry(other.id)) &&
-          wouldReturn(other, domains, from, to),
-      );
+      .some((other) => {
+        const entry = index().entry(other.id);
+        const isThere = entry?.owner === from;
+        if (!runs(entry)) return isThere;
+        return index().compare(other, service) < 0 && wouldReturn(other, domains, from, to);
+      });
   }
 
   function failbackInput(service: ServiceConfig, entry: ServiceEntry): FailbackInput {
