@@ -19,6 +19,8 @@ const DASHBOARD = JSON.parse(readFileSync('examples/monitoring/picket-dashboard.
 interface Prometheus {
   /** Resolves with the samples of the query: their labels and value. */
   query(text: string): Promise<readonly string[]>;
+  /** Resolves with the dashboard that it serves by itself. */
+  dashboard(): Promise<string>;
 }
 
 /** Looks twice a second, with the rules of the example. */
@@ -40,7 +42,7 @@ async function startPrometheus({ folder, address }: TestCluster): Promise<Promet
     `${await obtainPrometheus()}/prometheus`,
     [
       ...[`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/tsdb`],
-      `--web.listen-address=${own}`,
+      ...[`--web.listen-address=${own}`, `--web.console.templates=${resolve('examples/monitoring')}`],
     ],
     { stdio: 'ignore' },
   );
@@ -50,6 +52,7 @@ async function startPrometheus({ folder, address }: TestCluster): Promise<Promet
     await ended;
   });
   return {
+    dashboard: async () => (await fetch(`http://${own}/consoles/picket.tmpl`)).text(),
     async query(text) {
       const url = `http://${own}/api/v1/query?query=${encodeURIComponent(text)}`;
       const answer = await fetch(url).catch(() => undefined);
@@ -71,7 +74,7 @@ test('Prometheus reads both nodes, and tells when one dies', async ({ skip }) =>
   const cluster = await createCluster();
   const metrics = (node: string) => ({ env: { PICKET_METRICS: `${cluster.address(node)}:${PORT}` } });
   await Promise.all(['n1', 'n2'].map((node) => cluster.start(node, metrics(node))));
-  const { query } = await startPrometheus(cluster);
+  const { query, dashboard } = await startPrometheus(cluster);
   const becomes = (text: string, wanted: readonly string[]): Promise<true> =>
     until(
       `${text} is ${wanted.join(', ')}`,
@@ -97,6 +100,10 @@ test('Prometheus reads both nodes, and tells when one dies', async ({ skip }) =>
     }
   }
   expect(silent).toEqual(['Services that do not run']);
+
+  const shown = (await dashboard()).replaceAll(/(<[^>]*>|\s)+/g, ' ');
+  expect(shown).toMatch(/Alerts .*PicketNodeDown n2 .*Nodes n1 member n2 /);
+  expect(shown).toMatch(/Services started n1 2 Services that do not run none Last failover n2 delay /);
 });
 
 test('a setting that is wrong keeps no daemon from starting, and status says what it should be', async () => {
