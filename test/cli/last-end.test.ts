@@ -6,14 +6,20 @@ const AT = 'Fri 2026-12-25 03:10:20 UTC';
 
 test.each([
   [AT, 1, 0, `It was stopped on ${AT}`],
-  [AT, 1, 78, `It last ended on ${AT}, with exit code 78`],
+  [AT, 1, 78, `It has not run since ${AT}, and last ended with exit code 78`],
   [AT, 2, 9, `It was ended by signal 9 on ${AT}`],
   [AT, 1, 214, expect.stringMatching(/refused it real-time scheduling .*CPUSchedulingPolicy=other/)],
   ['', 0, 0, undefined],
   ['n/a', 0, 0, undefined],
 ])('ended "%s" with code %i and status %i', async (at, code, status, said) => {
-  const stdout = `ExecMainExitTimestamp=${at}\nExecMainCode=${code}\nExecMainStatus=${status}\n`;
+  const stdout = `ExecMainExitTimestamp=${at}\nExecMainCode=${code}\nExecMainStatus=${status}\nActiveExitTimestamp=${at}\n`;
   expect(await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) })).toEqual(said);
+});
+
+test('one that has failed to start ever since the boot is not dated by its last try', async () => {
+  const stdout = `ExecMainExitTimestamp=${AT}\nExecMainCode=1\nExecMainStatus=1\nActiveExitTimestamp=\n`;
+  const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
+  expect(said).toMatch(/^It has not run since this host was started, /);
 });
 
 test('nothing is said on a host without systemd', async () => {

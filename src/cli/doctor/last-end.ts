@@ -1,7 +1,7 @@
 /** When and how picketd has ended last on this host, as systemd knows it. */
 import type { Commands, Millis } from '#src/host/ports.ts';
 
-const PROPERTIES = ['ExecMainExitTimestamp', 'ExecMainCode', 'ExecMainStatus'];
+const PROPERTIES = ['ExecMainExitTimestamp', 'ExecMainCode', 'ExecMainStatus', 'ActiveExitTimestamp'];
 const TIMEOUT: Millis = 3_000;
 /** ExecMainCode of a process that ended by itself, as in waitid(2). */
 const EXITED = '1';
@@ -20,10 +20,14 @@ export async function lastEnd(commands: Pick<Commands, 'run'>): Promise<string |
 }
 
 function readEnd(shown: string): string | undefined {
-  const [at, code, status] = PROPERTIES.map((name) => new RegExp(`^${name}=(.+)$`, 'm').exec(shown)?.[1]);
-  if (at === undefined || at === 'n/a' || status === undefined) return undefined;
+  const property = (name: string): string | undefined =>
+    new RegExp(`^${name}=(?!n/a$)(.+)$`, 'm').exec(shown)?.[1];
+  const [at, code, status, ranUntil = 'this host was started'] = PROPERTIES.map(property);
+  if (at === undefined || status === undefined) return undefined;
   if (code !== EXITED) return `It was ended by signal ${status} on ${at}`;
   if (status === '0') return `It was stopped on ${at}`;
-  if (status !== NO_SCHEDULER) return `It last ended on ${at}, with exit code ${status}`;
+  // One that fails to start is tried again each second: its last end says nothing of how long that has lasted.
+  if (status !== NO_SCHEDULER)
+    return `It has not run since ${ranUntil}, and last ended with exit code ${status}`;
   return `The kernel refused it real-time scheduling on ${at}: systemctl edit picket, and write below [Service]: CPUSchedulingPolicy=other and CPUSchedulingPriority=0`;
 }

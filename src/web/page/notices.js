@@ -25,5 +25,16 @@ export function gone(live) {
     h('strong', null, `No connection to ${node === undefined ? 'picket-web' : `picket-web on ${node}`}.`),
     ' The page goes on by itself when it is back. ',
     others.length === 0 ? '' : `${others.join(', ')} may know more: type picket web there.`,
+    askTheHost(),
+  );
+}
+
+/** Only root sees the files and the disk that keep picketd from starting. */
+export function askTheHost() {
+  return h(
+    'p',
+    null,
+    'What keeps picketd from starting, such as a full disk or its key file, root is told on that host by ',
+    h('code', null, 'picket status'),
   );
 }
