@@ -22,6 +22,12 @@ test('one that has failed to start ever since the boot is not dated by its last 
   expect(said).toMatch(/^It has not run since this host was started, /);
 });
 
+test('so also in the moment of another try', async () => {
+  const stdout = `NRestarts=7\nExecMainExitTimestamp=\nExecMainCode=0\nActiveExitTimestamp=${AT}\n`;
+  const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
+  expect(said).toBe(`It has not run since ${AT}`);
+});
+
 test('nothing is said on a host without systemd', async () => {
   expect(await lastEnd({ run: async () => ({ kind: 'not-started', reason: 'not found' }) })).toBeUndefined();
 });

@@ -1,7 +1,13 @@
 /** When and how picketd has ended last on this host, as systemd knows it. */
 import type { Commands, Millis } from '#src/host/ports.ts';
 
-const PROPERTIES = ['ExecMainExitTimestamp', 'ExecMainCode', 'ExecMainStatus', 'ActiveExitTimestamp'];
+const PROPERTIES = [
+  'ExecMainExitTimestamp',
+  'ExecMainCode',
+  'ExecMainStatus',
+  'NRestarts',
+  'ActiveExitTimestamp',
+];
 const TIMEOUT: Millis = 3_000;
 /** ExecMainCode of a process that ended by itself, as in waitid(2). */
 const EXITED = '1';
@@ -22,8 +28,9 @@ export async function lastEnd(commands: Pick<Commands, 'run'>): Promise<string |
 function readEnd(shown: string): string | undefined {
   const property = (name: string): string | undefined =>
     new RegExp(`^${name}=(?!n/a$)(.+)$`, 'm').exec(shown)?.[1];
-  const [at, code, status, ranUntil = 'this host was started'] = PROPERTIES.map(property);
-  if (at === undefined || status === undefined) return undefined;
+  const [at, code, status, restarts, ranUntil = 'this host was started'] = PROPERTIES.map(property);
+  // While it is being tried again, systemd shows nothing of the try before.
+  if (at === undefined) return Number(restarts) > 0 ? `It has not run since ${ranUntil}` : undefined;
   if (code !== EXITED) return `It was ended by signal ${status} on ${at}`;
   if (status === '0') return `It was stopped on ${at}`;
   // One that fails to start is tried again each second: its last end says nothing of how long that has lasted.
