@@ -132,8 +132,8 @@ test
         ]);
         await duel.together();
         const survivors = await play(duel, thorough ? 20 : 2, 4);
-      // A node that a crowded machine has held up yields its turn: two rounds may have the same survivor.
-      if (thorough) expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
+        // A node that a crowded machine has held up yields its turn: two rounds may have the same survivor.
+        if (thorough) expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
       } catch (error) {
         console.error(await duel.logs());
         throw error;
