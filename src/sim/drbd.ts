@@ -125,8 +125,12 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
   const writer = ({ services }: Device, node: number): string | undefined =>
     services.find((service) => parts.isActive(service, node));
-  const disksOf = (service: string): readonly Device[] =>
-    all.filter(({ services }) => services.includes(service));
+  /** The side of a shared device belongs to the instance of its own node. */
+  const disksOf = (service: string, node: number): readonly Device[] =>
+    all.filter(
+      ({ services, shared }) =>
+        services.includes(service) && (!shared || service.endsWith(`@${host(node).name}`)),
+    );
 
   function changed(): void {
     for (const { line } of [...listeners]) line('change resource');
@@ -300,12 +304,13 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => goOn(device, side(device, node)),
     isWritable: (service, node) =>
-      disksOf(service).every((device) => device.sides[node - 1]?.role === 'Primary'),
+      disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
     demote(service, node) {
-      for (const device of disksOf(service)) side(device, node).role = 'Secondary';
+      for (const device of disksOf(service, node)) side(device, node).role = 'Secondary';
       changed();
     },
-    isInUse: (service, node) => disksOf(service).some((device) => device.sides[node - 1]?.role === 'Primary'),
+    isInUse: (service, node) =>
+      disksOf(service, node).some((device) => device.sides[node - 1]?.role === 'Primary'),
     listen(node, line) {
       const listener = { node, line };
       listeners.add(listener);

@@ -1,6 +1,6 @@
 /**
- * A cluster file system on all nodes of some random clusters, with services that stand on it. Seeds that tests and tools record with
- * what they show are lower than the first of these.
+ * A cluster file system on all nodes of some random clusters, with services that stand on it; on two nodes it may be on a DRBD device
+ * that both write. Seeds that tests and tools record with what they show are lower than the first of these.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
@@ -35,6 +35,12 @@ export function withStorage(seed: number, cluster: RandomCluster): RandomCluster
     return mayDepend ? line.replace('<service ', '<service depend="service:storage" ') : line;
   });
   const first = lines.findIndex((line) => line.includes('<service '));
-  lines.splice(first, 0, '    <service name="storage" instances="all"><simfs name="images"/></service>');
+  const isOnDrbd = cluster.nodes.length === 2 && dice.chance(0.5);
+  const disk = isOnDrbd ? '<drbd name="both" resource="both" shared="yes"/>' : '';
+  lines.splice(
+    first,
+    0,
+    `    <service name="storage" instances="all">${disk}<simfs name="images"/></service>`,
+  );
   return { ...cluster, xml: lines.join('\n') };
 }
