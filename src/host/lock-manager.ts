@@ -1,8 +1,12 @@
 /**
  * The kernel's lock manager by its files: configfs has the members that it is told, sysfs the lockspaces that it has. It was made for
  * dlm_controld, whose part Picket takes.
+ *
+ * Those files are the kernel's memory and answer at once, so the daemon's own thread uses them: each trip to another one is long in
+ * coming on a busy host, and the file systems stand still meanwhile. Only what waits for the lock manager itself goes to a thread.
  */
-import { mkdir, readdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
+import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
@@ -55,13 +59,8 @@ export function createLockManager(commands: Commands): LockManager {
     throw new HostError('ENOENT', `this kernel has no lock manager: modprobe dlm: ${words.trim()}`);
   }
 
-  async function members(lockspace: string): Promise<readonly number[]> {
-    return (await names(`${at(lockspace)}/nodes`)).map(Number);
-  }
-
-  async function removeMember(lockspace: string, id: number): Promise<void> {
-    await remove(`${at(lockspace)}/nodes/${id}`);
-  }
+  const members = (lockspace: string): readonly number[] => names(`${at(lockspace)}/nodes`).map(Number);
+  const removeMember = (lockspace: string, id: number): void => remove(`${at(lockspace)}/nodes/${id}`);
 
   return {
     async isLedByOthers() {
@@ -77,10 +76,10 @@ export function createLockManager(commands: Commands): LockManager {
       await ruleOnLinks();
       await load();
       await makeLinks();
-      await make(CONFIG);
-      await write(`${CONFIG}/cluster_name`, cluster);
+      make(CONFIG);
+      set(`${CONFIG}/cluster_name`, cluster);
       // It tells GFS2 whose journals to replay.
-      await write(`${CONFIG}/recover_callbacks`, '1');
+      set(`${CONFIG}/recover_callbacks`, '1');
     },
     async follow(folder, told, ended) {
       const log = `${folder}/lockspace-events`;
@@ -90,51 +89,52 @@ export function createLockManager(commands: Commands): LockManager {
       const end = commands.follow({ file: 'tail', args, env: ENVIRONMENT }, createEventReader(told), ended);
       return { held: known !== undefined, end };
     },
-    async lockspaces() {
-      const found = await names(KERNEL);
-      return new Map(await Promise.all(found.map(async (name) => [name, await members(name)] as const)));
-    },
-    peers: async () => (await names(`${CONFIG}/comms`)).map(Number),
+    lockspaces: async () => new Map(names(KERNEL).map((name) => [name, members(name)])),
+    peers: async () => names(`${CONFIG}/comms`).map(Number),
     async addPeer(peer) {
       const folder = `${CONFIG}/comms/${peer.id}`;
-      await make(folder);
-      await write(`${folder}/nodeid`, String(peer.id));
-      await write(`${folder}/addr`, addressOf(peer.address));
-      if (peer.own) await write(`${folder}/local`, '1');
+      make(folder);
+      set(`${folder}/nodeid`, String(peer.id));
+      set(`${folder}/addr`, addressOf(peer.address));
+      if (peer.own) set(`${folder}/local`, '1');
     },
-    removePeer: (id) => remove(`${CONFIG}/comms/${id}`),
+    // It waits until the connection is closed.
+    removePeer: (id) =>
+      rmdir(`${CONFIG}/comms/${id}`).catch((error: unknown) => {
+        if (errorCode(error) !== 'ENOENT') throw hostError(error, `remove ${CONFIG}/comms/${id}`);
+      }),
+    // It waits until the kernel has ended what it recovers.
     stop: (lockspace) => write(`${KERNEL}/${lockspace}/control`, '0'),
     async start(lockspace, next, fresh) {
-      const before = await members(lockspace);
+      const before = members(lockspace);
       if (before.length === 0) {
-        await make(at(lockspace));
+        make(at(lockspace));
         // All nodes have to call it by the same number.
-        await write(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
-        await write(`${KERNEL}/${lockspace}/nodir`, '0');
+        set(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
+        set(`${KERNEL}/${lockspace}/nodir`, '0');
       }
-      for (const id of before)
-        if (!next.includes(id) || fresh.includes(id)) await removeMember(lockspace, id);
+      for (const id of before) if (!next.includes(id) || fresh.includes(id)) removeMember(lockspace, id);
       for (const id of next) {
         if (before.includes(id) && !fresh.includes(id)) continue;
         const folder = `${at(lockspace)}/nodes/${id}`;
-        await make(folder);
-        await write(`${folder}/nodeid`, String(id));
-        await write(`${folder}/weight`, '1');
+        make(folder);
+        set(`${folder}/nodeid`, String(id));
+        set(`${folder}/weight`, '1');
       }
-      await write(`${KERNEL}/${lockspace}/control`, '1');
+      set(`${KERNEL}/${lockspace}/control`, '1');
     },
     async settle(lockspace, how) {
       if (how !== 'joined') {
-        for (const id of await members(lockspace)) await removeMember(lockspace, id);
-        await remove(at(lockspace));
+        for (const id of members(lockspace)) removeMember(lockspace, id);
+        remove(at(lockspace));
       }
-      await write(`${KERNEL}/${lockspace}/event_done`, how === 'refused' ? '-1' : '0');
+      set(`${KERNEL}/${lockspace}/event_done`, how === 'refused' ? '-1' : '0');
     },
   };
 }
 
 async function makeLinks(): Promise<void> {
-  await make(LINKS);
+  make(LINKS);
   for (const device of DEVICES)
     await symlink(`../${device}`, `${LINKS}/${device}`).catch((error: unknown) => {
       if (errorCode(error) !== 'EEXIST') throw hostError(error, `make ${LINKS}/${device}`);
@@ -218,29 +218,34 @@ async function hold(folder: string, log: string, commands: Commands): Promise<Pr
   return holder;
 }
 
-async function names(folder: string): Promise<readonly string[]> {
-  try {
-    return await readdir(folder);
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return [];
-    throw hostError(error, `read ${folder}`);
-  }
+function names(folder: string): readonly string[] {
+  return unless('ENOENT', `read ${folder}`, () => readdirSync(folder)) ?? [];
 }
 
-async function make(folder: string): Promise<void> {
-  await mkdir(folder).catch((error: unknown) => {
-    if (errorCode(error) !== 'EEXIST') throw hostError(error, `make ${folder}`);
-  });
+function make(folder: string): void {
+  unless('EEXIST', `make ${folder}`, () => mkdirSync(folder));
 }
 
-async function remove(folder: string): Promise<void> {
-  await rmdir(folder).catch((error: unknown) => {
-    if (errorCode(error) !== 'ENOENT') throw hostError(error, `remove ${folder}`);
-  });
+function remove(folder: string): void {
+  unless('ENOENT', `remove ${folder}`, () => rmdirSync(folder));
 }
 
 /** The kernel takes each value in one piece. */
-async function write(path: string, value: string | Uint8Array): Promise<void> {
+function set(path: string, value: string | Uint8Array): void {
+  unless(undefined, `write ${path}`, () => writeFileSync(path, value));
+}
+
+/** Undefined where the call ends with the error that is `harmless`; any other becomes a HostError. */
+function unless<T>(harmless: string | undefined, what: string, call: () => T): T | undefined {
+  try {
+    return call();
+  } catch (error) {
+    if (harmless !== undefined && errorCode(error) === harmless) return undefined;
+    throw hostError(error, what);
+  }
+}
+
+async function write(path: string, value: string): Promise<void> {
   await writeFile(path, value).catch((error: unknown) => {
     throw hostError(error, `write ${path}`);
   });
