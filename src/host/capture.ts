@@ -8,20 +8,22 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { createOutputKeeper } from '#src/host/output-keeper.ts';
+import { createOutputKeeper, type OutputFile } from '#src/host/output-keeper.ts';
 import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 
 export interface Capture {
   readonly fd: number;
   /** The text that was written, at most OUTPUT_LIMIT bytes of it: the beginning and the end. */
   text(): string;
-  /** To be called when the command is over. */
-  close(): void;
 }
 
 export interface Output {
   readonly stdout: Capture;
   readonly stderr: Capture;
+  /** To be called when a command begins to write there. */
+  begin(): void;
+  /** To be called when that is over, or none has begun. */
+  close(): void;
 }
 
 const keeper = createOutputKeeper(10_000);
@@ -29,16 +31,28 @@ const keeper = createOutputKeeper(10_000);
 /** Opens the two files of a command. Throws the system's error when none can be made (no space, no descriptors). */
 export function openOutput(): Output {
   const folder = captureFolder();
-  const stdout = openCapture(folder);
+  const files: OutputFile[] = [];
+  const close = (): void => {
+    for (const file of files) keeper.release(file);
+  };
+  const capture = (): Capture => {
+    const file = openFile(folder);
+    files.push(file);
+    keeper.reserve(file);
+    return { fd: file.fd, text: () => readText(file.fd) };
+  };
+  const begin = (): void => {
+    for (const file of files) keeper.add(file);
+  };
   try {
-    return { stdout, stderr: openCapture(folder) };
+    return { stdout: capture(), stderr: capture(), begin, close };
   } catch (error) {
-    stdout.close();
+    close();
     throw error;
   }
 }
 
-function openCapture(folder: string): Capture {
+function openFile(folder: string): OutputFile {
   const name = `picket-${randomBytes(9).toString('hex')}`;
   const path = `${folder}/${name}`;
   // O_APPEND: after a cut the writer goes on at the new end instead of leaving a hole.
@@ -48,9 +62,7 @@ function openCapture(folder: string): Capture {
     0o600,
   );
   unlinkSync(path);
-  const file = { fd, name };
-  keeper.add(file);
-  return { fd, text: () => readText(fd), close: () => keeper.release(file) };
+  return { fd, name };
 }
 
 function readText(fd: number): string {

@@ -1,5 +1,5 @@
 /** The real Commands: programs in their own process group, bounded in time and output, whatever they leave behind. */
-import { type Output, openOutput } from '#src/host/capture.ts';
+import { openOutput } from '#src/host/capture.ts';
 import { dial } from '#src/host/dial.ts';
 import { follow } from '#src/host/follow.ts';
 import { hostError } from '#src/host/host-error.ts';
@@ -7,7 +7,8 @@ import { launch } from '#src/host/launch.ts';
 import { launchError, launched } from '#src/host/launcher.ts';
 import type { Command, CommandOutcome, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
-import { type Exit, notStarted, preloadSpawn, type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { type Begun, createSpareShells, type SpareShells } from '#src/host/spare-shells.ts';
+import { type Exit, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** Time from TERM to KILL. */
@@ -23,23 +24,26 @@ type Cut = 'timed-out' | 'cancelled';
  * 4 s after the timeout; the outcome is `timed-out` or `cancelled` all the same.
  */
 export function createCommands(): Commands {
-  void preloadSpawn();
-  return { run, follow, dial, launch, alive: processAlive, groupAlive, signalGroup };
+  const spares = createSpareShells();
+  return {
+    ...{ follow, dial, alive: processAlive, groupAlive, signalGroup, prepare: spares.prepare },
+    run: (command, cancel) => run(spares, command, cancel),
+    launch: (spec, exited) => launch(spares, spec, exited),
+  };
 }
 
-async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
+async function run(spares: SpareShells, command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
   await spawnTurn();
   if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
-  let output: Output | undefined;
+  let begun: Begun;
   try {
-    let child: Spawned;
-    try {
-      output = openOutput();
-      const { stdout, stderr } = output;
-      child = await spawnGroup({ ...command, ...launched(command), stdout: stdout.fd, stderr: stderr.fd });
-    } catch (error) {
-      return { kind: 'not-started', reason: hostError(error, `start ${command.file}`).message };
-    }
+    begun = spares.become(command, command) ?? (await spawnFor(command));
+  } catch (error) {
+    return { kind: 'not-started', reason: hostError(error, `start ${command.file}`).message };
+  }
+  const { child, output } = begun;
+  output.begin();
+  try {
     const end = await awaitEnd(child, command, cancel);
     const [stdout, stderr] = [output.stdout.text(), output.stderr.text()];
     const error = end.kind === 'exited' ? launchError(end.code, stderr) : undefined;
@@ -47,8 +51,18 @@ async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutco
       return { kind: 'not-started', reason: notStarted(command, error, stderr).message };
     return { ...end, stdout, stderr };
   } finally {
-    output?.stdout.close();
-    output?.stderr.close();
+    output.close();
+  }
+}
+
+async function spawnFor(command: Command): Promise<Begun> {
+  const output = openOutput();
+  try {
+    const streams = { stdout: output.stdout.fd, stderr: output.stderr.fd };
+    return { child: await spawnGroup({ ...command, ...launched(command), ...streams }), output };
+  } catch (error) {
+    output.close();
+    throw error;
   }
 }
 

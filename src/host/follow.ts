@@ -22,6 +22,7 @@ export function follow(program: Program, line: (text: string) => void, ended: (h
 
   async function run(): Promise<string> {
     const output = openOutput();
+    output.begin();
     try {
       const child = await spawnGroup({
         file: '/bin/sh',
@@ -41,8 +42,7 @@ export function follow(program: Program, line: (text: string) => void, ended: (h
       const words = output.stderr.text().trim().split('\n').at(-1) ?? '';
       return words === '' ? describeExit(exit) : `${describeExit(exit)}: ${words}`;
     } finally {
-      output.stdout.close();
-      output.stderr.close();
+      output.close();
     }
   }
 

@@ -42,16 +42,22 @@ export function createLog(options: LogOptions): Log {
     },
     options.journal ? withPriority(sink, options.json === true ? (line) => line : readable) : sink,
   );
-  return asPort(logger);
+  return asPort(() => logger);
 }
 
-function asPort(logger: Logger): Log {
+/** A child is made with its first line: each operation of a resource gets one, and most say nothing. */
+function asPort(make: () => Logger): Log {
+  let made: Logger | undefined;
+  const logger = (): Logger => {
+    made ??= make();
+    return made;
+  };
   return {
-    debug: (fields, message) => logger.debug(masked(fields), message),
-    info: (fields, message) => logger.info(masked(fields), message),
-    warn: (fields, message) => logger.warn(masked(fields), message),
-    error: (fields, message) => logger.error(masked(fields), message),
-    child: (fields) => asPort(logger.child(masked(fields))),
+    debug: (fields, message) => logger().debug(masked(fields), message),
+    info: (fields, message) => logger().info(masked(fields), message),
+    warn: (fields, message) => logger().warn(masked(fields), message),
+    error: (fields, message) => logger().error(masked(fields), message),
+    child: (fields) => asPort(() => logger().child(masked(fields))),
   };
 }
 

@@ -18,7 +18,9 @@ export interface OutputFile {
 }
 
 export interface OutputKeeper {
-  /** Adds a file when it is opened. */
+  /** Knows of a file that is opened before anybody writes to it. */
+  reserve(file: OutputFile): void;
+  /** Adds a file when its command begins. */
   add(file: OutputFile): void;
   /** The command of the file is over: it is closed as soon as nobody else has it. */
   release(file: OutputFile): void;
@@ -46,6 +48,7 @@ const SLICE = 20;
 
 /** `lookEvery`: the pause between two looks at who has the files that are left. */
 export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
+  const reserved = new Set<OutputFile>();
   const running = new Set<OutputFile>();
   const left = new Map<string, OutputFile>();
   /** Processes without such a file at the last look, by pid and start: they get none later, as files are inherited. */
@@ -106,7 +109,8 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
       if (found.length === 0) clean.add(id);
       for (const { name, path } of found) {
         had.add(name);
-        if (!left.has(name) && ![...running].some((file) => file.name === name)) adopt(name, path);
+        if (!left.has(name) && ![...running, ...reserved].some((file) => file.name === name))
+          adopt(name, path);
       }
     }
     for (const file of before) {
@@ -123,12 +127,15 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
   }
 
   return {
+    reserve: (file) => void reserved.add(file),
     add: (file) => {
+      reserved.delete(file);
       running.add(file);
       // A short pause that has begun goes on, however many commands come.
       if (timer === undefined || pause > SHORTEST_PAUSE_MS) schedule(SHORTEST_PAUSE_MS);
     },
     release: (file) => {
+      if (reserved.delete(file)) closeSync(file.fd);
       if (!running.delete(file)) return;
       if (left.size === 0 && !looking) lookAt = performance.now() + lookEvery;
       left.set(file.name, file);

@@ -12,6 +12,7 @@ import { createNotify } from '#src/host/notify.ts';
 import type { Host } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
+import { preloadSpawn } from '#src/host/spawn.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 
@@ -30,6 +31,7 @@ export interface HostOptions {
 /** Makes all ports. Starts nothing and binds nothing; throws nothing. */
 export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
+  void preloadSpawn();
   const commands = createCommands();
   const files = answeringFiles(createFiles(), commands);
   return {

@@ -1,5 +1,6 @@
 /** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
 
+import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { hostError } from '#src/host/host-error.ts';
 import { createUnsheltered } from '#src/host/oom-score.ts';
@@ -9,9 +10,13 @@ import { readProcess } from '#src/host/process-table.ts';
 export interface SpawnSpec {
   readonly file: string;
   readonly args: readonly string[];
+  /** Name by which the program knows itself, if that is not `file`. */
+  readonly name?: string;
   readonly env: Readonly<Record<string, string>>;
   /** Standard input; empty without it. `open`: a pipe that stays open until it is closed, or this daemon is gone. */
   readonly input?: string | { readonly open: true };
+  /** Whether the descriptor 3 is another open input, for a program that this one becomes later. */
+  readonly later?: boolean;
   /** `lines` gets whole lines, each cut at LONGEST_LINE. */
   readonly stdout: number | { readonly lines: (text: string) => void };
   readonly stderr: number;
@@ -27,8 +32,10 @@ export interface Spawned {
   readonly exit: Promise<Exit>;
   /** Lets this daemon end while the process runs. */
   unref(): void;
-  /** Ends an open standard input. */
-  closeInput(): void;
+  /** Takes that back. */
+  ref(): void;
+  /** Ends the open inputs, with these last texts. */
+  closeInput(text?: string, later?: string): void;
 }
 
 /** Characters of a line that are handed on; the rest is dropped. */
@@ -47,13 +54,22 @@ export function preloadSpawn(): Promise<Execa> {
 /** Starts a program. Rejects with HostError when it can't be started. */
 export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const library = await preloadSpawn();
+  const { input } = spec;
+  const stdout = typeof spec.stdout === 'number' ? spec.stdout : 'pipe';
+  const later = spec.later === true ? [{ value: 'pipe', input: true }] : [];
+  // The types know the descriptors 3 to 9 only.
+  const stdio = [input === undefined ? 'ignore' : 'pipe', stdout, spec.stderr, ...later] as [
+    'pipe',
+    'pipe',
+    3,
+  ];
   const child = unsheltered(() =>
     library.execa(spec.file, [...spec.args], {
       env: spec.env,
       extendEnv: false,
-      ...inputOf(spec.input),
-      stdout: typeof spec.stdout === 'number' ? (spec.stdout as 3) : 'pipe', // the types know the descriptors 3 to 9 only
-      stderr: spec.stderr as 3,
+      stdio,
+      ...(typeof input === 'string' && { input }),
+      ...(spec.name !== undefined && { argv0: spec.name }),
       detached: true,
       cleanup: false,
       buffer: false,
@@ -66,8 +82,10 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
     throw notStarted(spec, failure.code ?? 'UNKNOWN', failure.originalMessage ?? 'unknown reason');
   }
   if (typeof spec.stdout !== 'number') readLines(child.stdout, spec.stdout.lines);
-  // The program may be gone when its standard input is closed.
-  child.stdin?.on('error', () => {});
+  const { nodeChildProcess } = child;
+  const inputs = [0, 3].flatMap((fd) => (nodeChildProcess.stdio[fd] as Socket | null | undefined) ?? []);
+  // The program may be gone when they are closed.
+  for (const socket of inputs) socket.on('error', () => {});
   // The child is not yet reaped, thus in /proc even if it ended already.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
@@ -77,14 +95,14 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
         ? { kind: 'exited', code: result.exitCode ?? 255 }
         : { kind: 'signalled', signal: result.signal },
     ),
-    unref: () => child.nodeChildProcess.unref(),
-    closeInput: () => void child.stdin?.end(),
+    unref() {
+      for (const handle of [nodeChildProcess, ...inputs]) handle.unref();
+    },
+    ref: () => nodeChildProcess.ref(),
+    closeInput(...texts) {
+      for (const [index, socket] of inputs.entries()) socket.end(texts[index] ?? '');
+    },
   };
-}
-
-function inputOf(input: SpawnSpec['input']): { stdin: 'ignore' | 'pipe' } | { input: string } {
-  if (typeof input === 'string') return { input };
-  return { stdin: input === undefined ? 'ignore' : 'pipe' };
 }
 
 function readLines(stream: Readable | null, line: (text: string) => void): void {
