@@ -116,6 +116,10 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   /** Whether the agents of earlier views are gone. */
   let quiet = false;
   const begun = deps.clock.now();
+  const recorded = [...deps.ledger.keys()]
+    .filter((key) => key.startsWith('node:'))
+    .map((key) => Number(key.slice(5)))
+    .sort((a, b) => a - b);
 
   function nodeOf(id: NodeId): NodeConfig | undefined {
     return deps.config().nodes.find((node) => node.id === id);
@@ -135,10 +139,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   }
 
   function lost(): readonly NodeId[] {
-    const ids = [...deps.ledger.keys()]
-      .filter((key) => key.startsWith('node:'))
-      .map((key) => Number(key.slice(5)));
-    return ids.filter((id) => recordOf(id).standing === 'lost').sort((a, b) => a - b);
+    return recorded.filter((id) => recordOf(id).standing === 'lost');
   }
 
   async function begin(node: NodeId): Promise<void> {

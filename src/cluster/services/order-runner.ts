@@ -11,7 +11,9 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { createMigrationRunner, type Perform } from './migration-runner.ts';
 import { findMovedExternally } from './moved-externally.ts';
+import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
+import { createStartBatches } from './start-batches.ts';
 
 export interface OrderRunnerDeps {
   readonly perform: Perform;
@@ -72,6 +74,8 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
   const held = new Map<string, { readonly order: Order; readonly number: number }>();
   const doubts = new Set(deps.doubts);
   const migrations = createMigrationRunner(deps);
+  const starts = createStartBatches(clock);
+  const evaluate = oncePerBurst(deps.evaluate);
   let orders = 0;
   let stopped = false;
 
@@ -85,10 +89,13 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       held.set(id, { order, number });
       return;
     }
-    const outcome = await carriedOut(id, order, () => isCurrent(id, number));
+    const work = carriedOut(id, order, () => isCurrent(id, number));
+    const outcome = await (order.type === 'start'
+      ? starts.take(work, (one) => one?.type === 'started')
+      : work);
     if (outcome === undefined || !isCurrent(id, number) || !deps.known(id)) return;
     deps.apply(id, outcome);
-    deps.evaluate();
+    evaluate();
   }
 
   /** Reason for which the order has to wait; undefined when it may go. */

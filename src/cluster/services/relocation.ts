@@ -278,7 +278,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
       get ranks() {
         return moveRanks(service.id);
       },
-      live: goesLive(service),
+      get live() {
+        return goesLive(service);
+      },
       memberSince:
         service.needs.length === 0
           ? memberSince

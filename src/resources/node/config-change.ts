@@ -100,7 +100,7 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
 
 /** Whether the change makes the agents on this node stop, start or monitor anything differently. */
 export function isTouched(before: ServiceConfig, after: ServiceConfig, registry: AgentRegistry): boolean {
-  const found = serviceDelta(before, after, registry);
+  const found = before === after ? undefined : serviceDelta(before, after, registry);
   return found !== undefined && found.stop.length + found.start.length + found.reconfigure.length > 0;
 }
 
