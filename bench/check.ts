@@ -11,11 +11,13 @@ import { installed } from './lib/installed.ts';
 import { rmXml, SURVIVOR, VICTIM } from './lib/services.ts';
 import { progress, report, spread } from './lib/stats.ts';
 
-const HELP = `Usage: npm run bench:check -- [--runs N] [--services K]
+const HELP = `Usage: npm run bench:check -- [--runs N] [--services K] [--built-in]
 
-Writes a cluster.xml with K services (1000) and times \`picket check\` of it, from exec to exit. All times in ms.`;
+Writes a cluster.xml with K services (1000) and times \`picket check\` of it, from exec to exit. All times in ms.
+The file fences with fence_ipmilan, which is run three times for the check; with --built-in with fence_ipmi, which is no program.`;
 
-const { numbers } = options(HELP, { runs: 5, services: 1_000 });
+const { numbers, flags } = options(HELP, { runs: 5, services: 1_000 }, ['built-in']);
+const agent = flags['built-in'] ? 'fence_ipmi' : 'fence_ipmilan';
 const CLI = `${await installed()}/bin/picket`;
 const folder = mkdtempSync(join(tmpdir(), 'picket-bench-check-'));
 try {
@@ -33,7 +35,7 @@ try {
       name,
       ips: [`10.20.0.${index + 1}`, `10.10.0.${index + 1}`],
       fence: {
-        agent: 'fence_ipmilan',
+        agent,
         ip: `10.20.51.${index + 1}`,
         username: 'admin',
         passwd: 'bench',
@@ -55,6 +57,7 @@ try {
     bench: 'check',
     runs: numbers.runs,
     services: numbers.services,
+    agent,
     bytes: xml.length,
     checkMs: spread(times),
   });

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { options } from './lib/args.ts';
 import { bmcStage } from './lib/bmc-stage.ts';
+import { keepBusy } from './lib/busy.ts';
 import { type FailoverTimes, failover, settled } from './lib/failover-run.ts';
 import { loopbackStage, type Stage } from './lib/stage.ts';
 import { progress, report, spread } from './lib/stats.ts';
@@ -17,6 +18,7 @@ and waits for the services on the other one. Every run checks that nothing start
   --deadtime MS   (1000)
   --bmc           nodes are network namespaces with ipmi_sim as BMC, fenced by a small agent around ipmitool; needs root
   --fence-ipmilan with --bmc: the agent is the real fence_ipmilan, with power_wait=0
+  --busy          all processors but one are kept busy
   --tie-break     measure the node that must wait before it shoots (see below)
 
 Which of two nodes shoots first: the one whose services count more (priority), and this is agreed before anything fails. By
@@ -29,7 +31,9 @@ const { numbers, flags } = options(HELP, { runs: 5, services: 1, keepalive: 200,
   'bmc',
   'fence-ipmilan',
   'tie-break',
+  'busy',
 ]);
+if (flags.busy) keepBusy();
 
 const settings = {
   services: numbers.services,
@@ -73,6 +77,7 @@ report({
   services: settings.services,
   fence: flags.bmc ? (flags['fence-ipmilan'] ? 'fence_ipmilan' : 'ipmitool') : 'process',
   tieBreak: flags['tie-break'],
+  busy: flags.busy,
   deadtimeMs: settings.deadtimeMs,
   keepaliveMs: settings.keepaliveMs,
   detectionMs: of((time) => time.detection),

@@ -75,10 +75,10 @@ try {
   progress(`settling for 5 s, then measuring for ${numbers.seconds} s`);
   await sleep(5_000);
   const pids = cluster.nodes.map((node) => node.pid() ?? 0);
-  const before = { cpu: pids.map(cpuSeconds), traffic: traffic(), at: performance.now() };
+  const before = { cpu: pids.map((pid) => cpuSeconds(pid)), traffic: traffic(), at: performance.now() };
   await sleep(numbers.seconds * 1_000);
   const seconds = (performance.now() - before.at) / 1_000;
-  const after = { cpu: pids.map(cpuSeconds), traffic: traffic() };
+  const after = { cpu: pids.map((pid) => cpuSeconds(pid)), traffic: traffic() };
   const rate = (value: number): number => Math.round((value / seconds) * 100) / 100;
   report({
     bench: 'idle',

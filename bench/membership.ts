@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { options } from './lib/args.ts';
 import { progress, report, spread } from './lib/stats.ts';
-import { type Cpu, cpuOf } from './lib/usage.ts';
+import { type Cpu, cpuOf, memoryMiB } from './lib/usage.ts';
 import { killOne, listenAs, startCluster, type ViewChange, whole } from './lib/view-change.ts';
 
 const HELP = `Usage: npm run bench:membership -- [options]
@@ -139,16 +139,17 @@ async function cpu() {
   try {
     await sleep(SETTLE_MS);
     const pids = cluster.nodes.map((node) => node.pid() ?? 0);
-    const before = { cpu: pids.map(cpuOf), at: performance.now() };
+    const before = { cpu: pids.map((pid) => cpuOf(pid)), at: performance.now() };
     await sleep(numbers.seconds * 1_000);
     const seconds = (performance.now() - before.at) / 1_000;
-    const after = pids.map(cpuOf);
+    const after = pids.map((pid) => cpuOf(pid));
     const percent = (of: (one: Cpu) => number) =>
       spread(after.map((one, index) => ((of(one) - of(before.cpu[index] ?? one)) / seconds) * 100));
     return {
       nodes: numbers.nodes,
       cpuPercent: percent(({ own }) => own),
       agentsPercent: percent(({ children }) => children),
+      rssMiB: spread(pids.map((pid) => memoryMiB(pid))),
     };
   } finally {
     await cluster.end();

@@ -13,7 +13,8 @@ import { type Contender, measure, type Takeover } from './peers/rounds.ts';
 const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
 
 Needs root, and installs nothing: a peer that is missing is left out. SIGKILL for a whole node; the other one fences it through
-ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: above 1, Picket is faster.
+ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: above 1, Picket is faster. overheadMs: Picket's
+time from kill to start, less the time until the verdict and that of the calls of the fence agent.
 
   --runs N   how often (5)
   --rows     (all)
@@ -83,7 +84,13 @@ async function compare(services: number, rows: readonly Row[]): Promise<readonly
       const found = figures(peer);
       return [peer.name, { ...found, ratio: Math.round((found.ms.median / ours.ms.median) * 100) / 100 }];
     });
-    return { row: picket.name, time: row.time, picket: ours, peers: Object.fromEntries(theirs) };
+    const overheadMs = spread((runs.get(picket.name) ?? []).map(({ overhead }) => overhead));
+    return {
+      row: picket.name,
+      time: row.time,
+      picket: { ...ours, overheadMs },
+      peers: Object.fromEntries(theirs),
+    };
   });
 }
 

@@ -1,4 +1,4 @@
-/** What a process has cost so far, read from /proc. */
+/** What a process has cost so far, read from /proc, or from that of a host of the laboratory. */
 import { readFileSync } from 'node:fs';
 
 const TICKS_PER_SECOND = 100; // USER_HZ: the same on every Linux that Node runs on
@@ -11,8 +11,8 @@ export interface Cpu {
 }
 
 /** Since the process began. */
-export function cpuOf(pid: number): Cpu {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+export function cpuOf(pid: number, proc = '/proc'): Cpu {
+  const stat = readFileSync(`${proc}/${pid}/stat`, 'latin1');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const seconds = (...indexes: readonly number[]): number =>
     indexes.reduce((sum, index) => sum + Number(fields[index]), 0) / TICKS_PER_SECOND;
@@ -20,13 +20,13 @@ export function cpuOf(pid: number): Cpu {
 }
 
 /** CPU seconds so far, children that have ended included. */
-export function cpuSeconds(pid: number): number {
-  const { own, children } = cpuOf(pid);
+export function cpuSeconds(pid: number, proc?: string): number {
+  const { own, children } = cpuOf(pid, proc);
   return own + children;
 }
 
 /** Resident memory, MiB. */
-export function memoryMiB(pid: number): number {
-  const kib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+export function memoryMiB(pid: number, proc = '/proc'): number {
+  const kib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`${proc}/${pid}/status`, 'latin1'))?.[1];
   return Math.round((Number(kib) / 1024) * 10) / 10;
 }

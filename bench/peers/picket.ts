@@ -1,5 +1,5 @@
 /** Picket as a contender, from its package. */
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import { failoverDomain, lastOutput, picketd, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
@@ -62,7 +62,15 @@ export function picketContender({
       const hosts = isLighter && lab !== undefined ? lab : await create(services);
       await bootAll(hosts);
       const holder = await holderOf(hosts);
-      return { lab: hosts, holder, confirmed: (since) => confirmed(hosts, otherThan(hosts, holder), since) };
+      const told = (name: string, since: number): Promise<ClusterEvent> =>
+        eventOf(hosts, otherThan(hosts, holder), name, since);
+      return {
+        ...{ lab: hosts, holder },
+        confirmed: async (since) => (await told('fence.succeeded', since)).at,
+        waitedUntil: async (since) =>
+          (await told('peer.dead', since)).at +
+          Number((await told('fence.succeeded', since)).data?.['agentMs']),
+      };
     },
     end,
   };
@@ -102,10 +110,10 @@ function holderOf(lab: Lab): Promise<string> {
   );
 }
 
-async function confirmed(lab: Lab, node: string, since: number): Promise<number> {
+async function eventOf(lab: Lab, node: string, wanted: string, since: number): Promise<ClusterEvent> {
   const events = followEvents(await lab.inside(node, SOCKET));
   try {
-    return (await events.wait('fence', ({ name, at }) => name === 'fence.succeeded' && at >= since)).at;
+    return await events.wait(wanted, ({ name, at }) => name === wanted && at >= since);
   } finally {
     events.close();
   }

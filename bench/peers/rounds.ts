@@ -25,12 +25,16 @@ export interface Cluster {
   readonly holder: string;
   /** When the cluster manager of the other node said that the holder is fenced, not before `since`; ms since 1970. */
   confirmed(since: number): Promise<number>;
+  /** When it called the holder dead, plus the time that the calls of the fence agent took; absent where it does not tell. */
+  waitedUntil?(since: number): Promise<number>;
 }
 
 /** All in ms. */
 export interface Takeover {
   readonly killToStart: number;
   readonly fencedToAllStarted: number;
+  /** Kill to start, less the time until the verdict and that of the fence agent. */
+  readonly overhead: number;
 }
 
 /** Pause before each kill, in which what the last one has caused comes to its end. */
@@ -131,5 +135,6 @@ async function takeover(name: string, cluster: Cluster, services: number): Promi
   return {
     killToStart: first - killed,
     fencedToAllStarted: Math.max(...times) - (await cluster.confirmed(killed)),
+    overhead: first - ((await cluster.waitedUntil?.(killed)) ?? Number.NaN),
   };
 }

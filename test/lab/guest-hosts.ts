@@ -96,13 +96,14 @@ function rmXml(vms: readonly string[], attributes: string): string {
 }
 
 /** Runs the daemon of that node in place of the shell. */
-const daemonScript = (lab: Lab, node: string): string =>
-  `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node)}\n`;
+const daemonScript = (lab: Lab, node: string, home?: string): string =>
+  `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node, home)}\n`;
 
-/** Builds the lab, boots both nodes, and resolves when every guest runs at home. `rm`: attributes of <rm>. */
+/** Builds the lab, boots both nodes, and resolves when every guest runs at home. `rm`: attributes of <rm>; `picket`: another installation. */
 export async function createGuestHosts(
   plans: Readonly<Record<string, GuestPlan>>,
   rm = '',
+  picket?: string,
 ): Promise<GuestHosts> {
   const lab = await createLab({ nodes: NODES, password: PASSWORD });
   let drbd: LabDrbd | undefined;
@@ -127,7 +128,7 @@ export async function createGuestHosts(
       ),
     });
     for (const node of lab.nodes)
-      await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemonScript(lab, node)}`);
+      await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemonScript(lab, node, picket)}`);
     const hosts = assemble(lab, libvirt, guests, drbd);
     await Promise.all(lab.nodes.map((node) => hosts.boot(node)));
     await hosts.together();
