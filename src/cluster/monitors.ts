@@ -53,6 +53,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { createLifeSign, type LifeSign } from './life-sign.ts';
+import { prepareTakeover } from './takeover.ts';
 
 export interface WatchesDeps {
   readonly self: NodeId;
@@ -285,6 +286,13 @@ export function createWatches(deps: WatchesDeps): Watches {
     devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
   }
 
+  function prepareFor(peer: NodeId): void {
+    checkDevices(peer);
+    const view = deps.membership().agreement.activeView;
+    if (view !== undefined && deps.membership().held(peer) === undefined)
+      void prepareTakeover(ports, { config: config(), ledger: ledger(), view, peer });
+  }
+
   /** A device that has just fenced a node works: what stands against it is out of date. */
   function recheckFenced(): void {
     for (const node of config().nodes) {
@@ -332,7 +340,7 @@ export function createWatches(deps: WatchesDeps): Watches {
         emit(peerEvent(change, nodeName(change.id), nodeName(self), paused));
       const incarnation = deps.membership().peer(change.id)?.incarnation;
       if (change.renewed && incarnation !== undefined) restarts.started(change.id, incarnation);
-      if (change.to === 'late') checkDevices(change.id);
+      if (change.to === 'late') prepareFor(change.id);
       if (change.to === 'up') devices.checkOpen(nodeName(change.id));
       loops.follow();
     },

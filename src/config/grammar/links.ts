@@ -46,7 +46,7 @@ export const HEARTBEAT = element(
     keepalive: may(time(20, 60 * SECOND), 'a heartbeat is sent this often on every link', '1s'),
     warntime: may(
       time(20, HOUR),
-      'a node that is silent this long is late: logged and shown, nothing else',
+      'a node that is silent this long is late: the others get ready for a takeover, and decide nothing yet',
       'a third of deadtime, at least two keepalives',
     ),
     deadtime: may(
