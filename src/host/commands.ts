@@ -37,7 +37,9 @@ async function run(spares: SpareShells, command: Command, cancel?: AbortSignal):
   if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
   let begun: Begun;
   try {
-    begun = spares.become(command, command) ?? (await spawnFor(command));
+    // Also a spare shell becomes the launcher first: it gets the environment, by which it is found, before any storage can hang.
+    const program = { ...command, ...launched(command) };
+    begun = spares.become(program, program) ?? (await spawnFor(program));
   } catch (error) {
     return { kind: 'not-started', reason: hostError(error, `start ${command.file}`).message };
   }
@@ -59,7 +61,7 @@ async function spawnFor(command: Command): Promise<Begun> {
   const output = openOutput();
   try {
     const streams = { stdout: output.stdout.fd, stderr: output.stderr.fd };
-    return { child: await spawnGroup({ ...command, ...launched(command), ...streams }), output };
+    return { child: await spawnGroup({ ...command, ...streams }), output };
   } catch (error) {
     output.close();
     throw error;

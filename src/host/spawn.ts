@@ -86,6 +86,8 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const inputs = [0, 3].flatMap((fd) => (nodeChildProcess.stdio[fd] as Socket | null | undefined) ?? []);
   // The program may be gone when they are closed.
   for (const socket of inputs) socket.on('error', () => {});
+  // Else its end would be told only when all that it has left behind have closed that input.
+  if (spec.later === true) nodeChildProcess.once('exit', () => inputs.at(-1)?.destroy());
   // The child is not yet reaped, thus in /proc even if it ended already.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {

@@ -47,6 +47,10 @@ describe('a command that gets a process which was there before', () => {
     ['its input', { file: 'cat', args: [], input: "passwd='x'\n$HOME" }],
     ['an empty input', { file: 'cat', args: [] }],
     ['a long input that it never reads', { file: 'true', args: [], input: 'x'.repeat(1_000_000) }],
+    [
+      'a child left behind with its input',
+      { file: 'setsid', args: ['-f', 'sleep', '3'], input: 'x', timeout: 2_500 },
+    ],
     ['no other variables', { file: '/usr/bin/env', args: [], env: { A: '1' } }],
     ['no other descriptors', { file: 'ls', args: ['/proc/self/fd'] }],
     ['no signal that is ignored', { file: 'grep', args: ['^Sig[BI]', '/proc/self/status'] }],
