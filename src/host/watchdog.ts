@@ -22,6 +22,7 @@ import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } 
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WDCTL_TIMEOUT: Millis = 5_000;
+const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
 const FEED = Buffer.from('\0');
 const STOP = Buffer.from('V');
 
@@ -39,6 +40,7 @@ export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: strin
       const device = instead ?? wanted;
       if (lookAt(device) === 'file') return hold(openDevice(device), device, { ...PLAIN_FILE, timeout });
       const name = basename(realpathSync(device));
+      refuseIdle(name);
       if (!running && driverFacts(name).timeout !== timeout) await setTimeoutOf(commands, device, timeout);
       const fd = openDevice(device);
       const facts = driverFacts(name);
@@ -66,7 +68,7 @@ function lookAt(device: string): 'device' | 'file' {
  */
 export function driverFacts(name: string, sys = '/sys'): DriverFacts {
   const own = `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
-  const ipmi = `${sys}/module/ipmi_watchdog/parameters`;
+  const ipmi = `${sys}/${IPMI_PARAMETERS}`;
   const isBmc = name === 'watchdog' && !existsSync(own) && existsSync(ipmi);
   const folder = isBmc ? ipmi : own;
   return {
@@ -75,6 +77,15 @@ export function driverFacts(name: string, sys = '/sys'): DriverFacts {
     isBmc,
     nowayout: attribute(folder, 'nowayout') === (isBmc ? 'Y' : '1'),
   };
+}
+
+/** Throws HostError for a BMC's watchdog that is told to do nothing: it takes each feeding, and no timer runs. */
+export function refuseIdle(name: string, sys = '/sys'): void {
+  if (!driverFacts(name, sys).isBmc || attribute(`${sys}/${IPMI_PARAMETERS}`, 'action') !== 'none') return;
+  throw new HostError(
+    'EINVAL',
+    'it resets nothing, as ipmi_watchdog has action=none: load it with action=reset',
+  );
 }
 
 function attribute(folder: string, name: string): string | undefined {

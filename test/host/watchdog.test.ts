@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { createWatchdogs, driverFacts } from '#src/host/watchdog.ts';
+import { createWatchdogs, driverFacts, refuseIdle } from '#src/host/watchdog.ts';
 
 let folder = '';
 let device = '';
@@ -86,4 +86,13 @@ it.each([
     await writeFile(`${folder}/${path}`, `${text}\n`);
   }
   expect(driverFacts(name, folder)).toEqual(facts);
+});
+
+it("a BMC's watchdog that is told to do nothing is refused", async () => {
+  const action = `${folder}/module/ipmi_watchdog/parameters/action`;
+  await mkdir(dirname(action), { recursive: true });
+  await writeFile(action, 'reset\n');
+  refuseIdle('watchdog', folder);
+  await writeFile(action, 'none\n');
+  expect(() => refuseIdle('watchdog', folder)).toThrow('load it with action=reset');
 });

@@ -131,8 +131,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
 
   async function open(current: Care): Promise<void> {
     opening = true;
-    openAt = clock.now() + OPEN_AGAIN_MS;
     const isRunning = note !== undefined;
+    openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : OPEN_AGAIN_MS);
     const next = { boot, ...current, heard: false };
     const noted = await notes.write(next);
     try {
@@ -187,10 +187,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
   }
 
-  /** Notes a long time since the last feeding. After its timeout the timer has run out, and shows nothing. */
+  /** Notes a long time since the last feeding, or one that may get long. After its timeout the timer has run out, and shows nothing. */
   function noteUnfed(): void {
     const now = clock.now();
-    if (isBmc && now - fedAt >= unfedLimit(deps.config().heartbeat))
+    if (isBmc && (state !== 'fed' || now - fedAt >= unfedLimit(deps.config().heartbeat)))
       unfedUntil = Math.min(now, fedAt + (care?.timeout ?? 0));
   }
 
@@ -199,6 +199,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     try {
       open.feed();
     } catch (error) {
+      // Its timer goes on, and a BMC may take the next feeding: the device has to be free to be opened again in time.
+      open.close(false);
+      openAt = Math.min(openAt, began + open.timeout / FEEDINGS);
       failed(error instanceof Error ? error.message : String(error));
       publisher.follow();
       return;

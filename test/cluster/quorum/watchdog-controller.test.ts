@@ -1,7 +1,8 @@
 /** What a node does with its watchdog when it leaves, and what it tells the others to reckon with. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
-import type { Watchdog } from '#src/host/ports.ts';
+import { HostError, type Watchdog } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -71,4 +72,48 @@ test.each([
   );
   expect(controller.status()?.timeout).toBe(timeout);
   controller.stop();
+});
+
+/** The watchdog of a BMC, which only one may have open, and which refuses feedings while `isDeaf`. */
+async function withBmc() {
+  const clock = handClock();
+  const bmc = { isOpen: false, isDeaf: false, fedAt: 0 };
+  const feed = (): void => {
+    if (bmc.isDeaf) throw new HostError('EINVAL', 'cannot feed the watchdog');
+    bmc.fedAt = clock.now();
+  };
+  const close = (): void => {
+    bmc.isOpen = false;
+  };
+  async function open(): Promise<Watchdog> {
+    if (bmc.isOpen) throw new HostError('EBUSY', 'busy');
+    feed();
+    bmc.isOpen = true;
+    return { ...FACTS, isBmc: true, feed, close };
+  }
+  const controller = controllerWith({ watchdogs: { open }, clock });
+  await controller.begin();
+  async function pass(seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) await turn(clock.advance(1_000));
+  }
+  return { clock, bmc, controller, pass };
+}
+
+test('feedings that fail for a while do not reset the node: they go on within the timeout', async () => {
+  const { bmc, controller, pass } = await withBmc();
+  bmc.isDeaf = true;
+  await pass(5);
+  expect(controller.armed()).toBe(false);
+  bmc.isDeaf = false;
+  await pass(3);
+  expect(controller.armed()).toBe(true);
+  expect(bmc.fedAt).toBeGreaterThan(5_000);
+});
+
+test('a node that can not feed before its shot counts as one that stands still: the other may find it so', async () => {
+  const { clock, bmc, controller, pass } = await withBmc();
+  await pass(2);
+  expect(controller.feedBeforeShot()).toBe(-Infinity);
+  bmc.isDeaf = true;
+  expect(controller.feedBeforeShot()).toBe(clock.now());
 });
