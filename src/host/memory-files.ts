@@ -13,6 +13,7 @@ import {
   renameSync,
   type Stats,
   statfsSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -86,6 +87,12 @@ export function memoryFiles(files: Files, folder: string): Files {
         path,
         () => (look(path)?.isDirectory() ? undefined : UNUSUAL),
         () => files.makeFolder(path, mode),
+      ),
+    remove: (path) =>
+      atOnce(
+        path,
+        () => (writing > 0 ? UNUSUAL : look(path) && unlinkSync(path)),
+        () => files.remove(path),
       ),
     rotate: (path, limit) =>
       atOnce(

@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('a note is written, read and looked at without the ordinary files', async () => {
+test('a note is written, read, looked at and removed without the ordinary files', async () => {
   const quick = memoryFiles({} as Files, folder);
   const path = `${folder}/note`;
   expect([await quick.read(path), await quick.stat(path)]).toEqual([undefined, undefined]);
@@ -25,6 +25,9 @@ test('a note is written, read and looked at without the ordinary files', async (
   expect(await quick.stat(path)).toMatchObject({ mode: 0o666 });
   expect(await quick.list(`${folder}/`)).toEqual(['note']);
   expect(await quick.rotate(path, 5)).toBe(false);
+  await quick.remove(path);
+  await quick.remove(path);
+  expect(await quick.list(`${folder}/`)).toEqual([]);
 });
 
 test('a folder that is not memory, and what lies beside the folder, are left to the ordinary files', async () => {

@@ -14,23 +14,46 @@ const STARTERS = new Set(['libvirtd', 'virtqemud']);
 /** Processes that are read at a time. */
 const AT_ONCE = 32;
 
-/** A guest's QEMU process, if its first thread lives. Cheaper than {@link findQemu}, which proves an absence. */
-export async function livingQemu(
-  files: Pick<Files, 'read' | 'list'>,
-  name: string,
-): Promise<number | undefined> {
+type Proc = Pick<Files, 'read' | 'list'>;
+/** Pids by the names of guests. */
+type Qemus = ReadonlyMap<string, number>;
+
+/** The look at all processes that is under way, and the one that begins after it. */
+const looks = new WeakMap<Proc, { readonly now: Promise<Qemus>; next?: Promise<Qemus> }>();
+
+/**
+ * A guest's QEMU process, if its first thread lives. Cheaper than {@link findQemu}, which proves an absence. The guests of a
+ * takeover share their looks; who asks during one gets the next, so no answer is older than its question.
+ */
+export async function livingQemu(files: Proc, name: string): Promise<number | undefined> {
+  const look = looks.get(files);
+  if (look !== undefined) look.next ??= look.now.then(() => beginLook(files));
+  return (await (look?.next ?? beginLook(files))).get(name);
+}
+
+function beginLook(files: Proc): Promise<Qemus> {
+  const now = allQemus(files).finally(() => {
+    if (looks.get(files)?.next === undefined) looks.delete(files);
+  });
+  looks.set(files, { now });
+  return now;
+}
+
+async function allQemus(files: Proc): Promise<Qemus> {
   const pids = (await files.list('/proc').catch(() => [])).filter((entry) => /^\d+$/.test(entry));
+  const found = new Map<string, number>();
   for (let at = 0; at < pids.length; at += AT_ONCE) {
-    const some = pids.slice(at, at + AT_ONCE);
-    const lines = await Promise.all(some.map((pid) => wordsOf(files, pid)));
-    const found = some[lines.findIndex((words) => isGuest(words, name))];
-    if (found !== undefined) return Number(found);
+    const reads = pids.slice(at, at + AT_ONCE).map(async (pid) => {
+      const guest = guestOf(await wordsOf(files, pid));
+      if (guest !== undefined) found.set(guest, Number(pid));
+    });
+    await Promise.all(reads);
   }
-  return undefined;
+  return found;
 }
 
 /** For the QEMU of the system's libvirt only. Reads every process of the host once. */
-export async function findQemu(files: Pick<Files, 'read' | 'list'>, name: string): Promise<QemuTrace> {
+export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
   let pids: readonly string[];
   try {
     pids = (await files.list('/proc')).filter((entry) => /^\d+$/.test(entry));
@@ -42,7 +65,7 @@ export async function findQemu(files: Pick<Files, 'read' | 'list'>, name: string
   for (const pid of pids) {
     const found = await processOf(files, pid);
     if (found === undefined) continue;
-    if (isGuest(found.words, name)) return { kind: 'lives', pid: Number(pid) };
+    if (guestOf(found.words) === name) return { kind: 'lives', pid: Number(pid) };
     if (isStarter(found)) why ??= `${found.program} (pid ${pid}) runs and may be about to start it`;
     // A QEMU whose first thread has ended no longer says whose it is, while its other threads may still write.
     if (found.words.length === 0 && isQemu(found.program)) why ??= `a QEMU is ending (pid ${pid})`;
@@ -68,10 +91,10 @@ async function wordsOf(files: Pick<Files, 'read'>, pid: string): Promise<readonl
   return (line ?? '').split('\0').filter((word) => word !== '');
 }
 
-/** libvirt's form: `-name guest=NAME,debug-threads=on`. */
-function isGuest(words: readonly string[], name: string): boolean {
-  const value = words[words.indexOf('-name') + 1] ?? '';
-  return words.includes('-name') && (value === `guest=${name}` || value.startsWith(`guest=${name},`));
+/** libvirt's form: `-name guest=NAME,debug-threads=on`, with each comma of the name doubled. */
+function guestOf(words: readonly string[]): string | undefined {
+  const value = words.includes('-name') ? words[words.indexOf('-name') + 1] : undefined;
+  return /^guest=((?:[^,]|,,)*)/.exec(value ?? '')?.[1]?.replaceAll(',,', ',');
 }
 
 /** Whether the process can start guests, by its command line too: before it becomes a QEMU, it has a thread's name. */

@@ -6,6 +6,7 @@ import { migrateArguments, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { findQemu, livingQemu } from '#src/agents/vm/qemu-process.ts';
 import { guestSettings, hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
+import type { Files } from '#src/host/ports.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
@@ -159,5 +160,22 @@ describe('/proc', () => {
       Object.keys(processes).length === 0 ? { ...proc({}), list: async () => [] } : proc(processes);
     expect(await findQemu(files, 'g1')).toMatchObject(trace);
     expect(await livingQemu(files, 'g1')).toBe('pid' in trace ? trace.pid : undefined);
+  });
+
+  it('is read twice for thirty guests at once, and each answer is younger than its question', async () => {
+    const processes: Record<number, readonly string[]> = { 7: ['init', 'init'] };
+    let lists = 0;
+    const files: Pick<Files, 'read' | 'list'> = {
+      read: (path) => proc(processes).read(path),
+      list(folder) {
+        lists += 1;
+        return proc(processes).list(folder);
+      },
+    };
+    const first = livingQemu(files, 'g0');
+    processes[92] = QEMU('g7');
+    const others = Array.from({ length: 29 }, (_, index) => livingQemu(files, `g${index + 1}`));
+    const found = await Promise.all([first, ...others]);
+    expect([found.indexOf(92), found.filter(Boolean).length, lists]).toEqual([7, 1, 2]);
   });
 });
