@@ -163,13 +163,13 @@ describe('/proc', () => {
   });
 
   it('is read twice for thirty guests at once, and each answer is younger than its question', async () => {
-    const processes: Record<number, readonly string[]> = { 7: ['init', 'init'] };
+    const processes: Record<number, readonly [string, ...string[]]> = { 7: ['init', 'init'] };
     let lists = 0;
     const files: Pick<Files, 'read' | 'list'> = {
       read: (path) => proc(processes).read(path),
-      list(folder) {
+      list() {
         lists += 1;
-        return proc(processes).list(folder);
+        return proc(processes).list();
       },
     };
     const first = livingQemu(files, 'g0');
