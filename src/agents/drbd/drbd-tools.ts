@@ -77,12 +77,14 @@ export function createDrbd(
 
   return {
     async look() {
-      const first = await (form === 'json' ? asJson() : asText());
+      // Another look may change it meanwhile.
+      const isJson = form === 'json';
+      const first = await (isJson ? asJson() : asText());
       if (!('problem' in first) || first.silent) return first;
       // The kernel module may have been replaced since.
-      const second = await (form === 'json' ? asText() : asJson());
-      if ('problem' in second) return form === 'json' ? second : first;
-      form = form === 'json' ? 'text' : 'json';
+      const second = await (isJson ? asText() : asJson());
+      if ('problem' in second) return isJson ? second : first;
+      form = isJson ? 'text' : 'json';
       return second;
     },
     resumeIo: (resource) => act(['resume-io', resource]),

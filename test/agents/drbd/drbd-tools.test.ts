@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Drbd } from '#src/host/ports.ts';
+import type { Command, Drbd } from '#src/host/ports.ts';
 import { json9, TEXT_84 } from './samples.ts';
 
 async function drbdWith(
@@ -40,6 +40,19 @@ test('DRBD 8.4 refuses it once, and is then asked for text', async () => {
     'status',
     'status',
   ]);
+});
+
+test('a look that is refused after another one has found the form gets its answer, too', async () => {
+  const refusal = { kind: 'exited', code: 20, stdout: '', stderr: 'unrecognized option' } as const;
+  const late = Promise.withResolvers<typeof refusal>();
+  const run = vi.fn(async ({ args }: Command) =>
+    args.includes('--json') ? refusal : { ...refusal, code: 0, stdout: TEXT_84.frozen },
+  );
+  const drbd = createDrbd({ run: run.mockReturnValueOnce(late.promise) });
+  const slow = drbd.look();
+  const quick = await drbd.look();
+  late.resolve(refusal);
+  expect(await slow).toEqual(quick);
 });
 
 test('a tool that hangs is not asked in another form', async () => {
