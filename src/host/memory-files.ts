@@ -1,6 +1,7 @@
 /**
  * Files in the run folder, without the threads that wait for disks. That folder is memory, where a call takes microseconds;
  * but a write is nine trips to a thread, which has no priority and on a busy host is long in coming. Every start waits for one.
+ * So does each look at a GFS2 for what the kernel tells of it, and one that takes too long stops all guests.
  */
 import {
   closeSync,
@@ -24,6 +25,8 @@ import type { FileStat, Files } from '#src/host/ports.ts';
 const TMPFS_MAGIC = 0x01021994;
 /** Longest file that is handled at once, in bytes: heartbeats wait meanwhile. */
 const SHORT = 1024 * 1024;
+/** What the kernel tells out of its memory, without a lock that storage could hold. */
+const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/uptime)$/;
 /** Result of a call that is left to the ordinary files. */
 const UNUSUAL = Symbol('unusual');
 
@@ -37,15 +40,19 @@ export function memoryFiles(files: Files, folder: string): Files {
   /** Writes that were left to `files` and are not over: a later one must not overtake them. */
   let writing = 0;
 
+  function isInMemory(path: string): boolean {
+    if (!path.startsWith(`${folder}/`)) return KERNEL.test(path);
+    isMemory ??= statfsSync(folder).type === TMPFS_MAGIC;
+    return isMemory;
+  }
+
   async function atOnce<T>(
     path: string,
     work: () => T | typeof UNUSUAL,
     otherwise: () => Promise<T>,
   ): Promise<T> {
-    if (!path.startsWith(`${folder}/`)) return otherwise();
     try {
-      isMemory ??= statfsSync(folder).type === TMPFS_MAGIC;
-      const result = isMemory ? work() : UNUSUAL;
+      const result = isInMemory(path) ? work() : UNUSUAL;
       // A thousand looks that each begin the next one must let heartbeats leave in between.
       if (result !== UNUSUAL) return await nextTurn(result);
     } catch {

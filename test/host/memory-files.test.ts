@@ -37,6 +37,10 @@ test('a folder that is not memory, and what lies beside the folder, are left to 
   expect(read).toHaveBeenCalledTimes(2);
 });
 
+test("the kernel's uptime is read without the ordinary files", async () => {
+  expect(String(await memoryFiles({} as Files, folder).read('/proc/uptime'))).toMatch(/^\d+\.\d+ /);
+});
+
 test('errors have their words, and a named pipe is not opened', async () => {
   await expect(files.writeDurably(`${folder}/none/note`, Buffer.from('x'))).rejects.toMatchObject({
     name: 'HostError',
