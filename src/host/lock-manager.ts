@@ -107,12 +107,10 @@ export function createLockManager(commands: Commands): LockManager {
     stop: (lockspace) => write(`${KERNEL}/${lockspace}/control`, '0'),
     async start(lockspace, next, fresh) {
       const before = members(lockspace);
-      if (before.length === 0) {
-        make(at(lockspace));
-        // All nodes have to call it by the same number.
-        set(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
-        set(`${KERNEL}/${lockspace}/nodir`, '0');
-      }
+      make(at(lockspace));
+      // All nodes have to call it by the same number.
+      set(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
+      set(`${KERNEL}/${lockspace}/nodir`, '0');
       for (const id of before) if (!next.includes(id) || fresh.includes(id)) removeMember(lockspace, id);
       for (const id of next) {
         if (before.includes(id) && !fresh.includes(id)) continue;
@@ -128,7 +126,8 @@ export function createLockManager(commands: Commands): LockManager {
         for (const id of members(lockspace)) removeMember(lockspace, id);
         remove(at(lockspace));
       }
-      set(`${KERNEL}/${lockspace}/event_done`, how === 'refused' ? '-1' : '0');
+      const done = `${KERNEL}/${lockspace}/event_done`;
+      unless('ENOENT', `write ${done}`, () => writeFileSync(done, how === 'refused' ? '-1' : '0'));
     },
   };
 }

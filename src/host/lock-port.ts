@@ -33,7 +33,7 @@ export interface LockManager {
   stop(lockspace: string): Promise<void>;
   /** Lets it go on among these members. `fresh`: those that have joined since its last start. */
   start(lockspace: string, members: readonly number[], fresh: readonly number[]): Promise<void>;
-  /** Ends the wait of who joins or leaves here; `refused`: that fails. */
+  /** Ends the wait of who joins or leaves here; `refused`: that fails. Where nobody waits, it ends the next wait. */
   settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void>;
 }
 

@@ -47,6 +47,8 @@ export interface LockParts {
 interface Lockspace {
   phase: 'joining' | 'in' | 'leaving';
   runs: boolean;
+  /** It was settled while nobody waited: the next wait is over at once. */
+  isAnswered?: true;
   /** Members that the kernel was told, each with what it took for that node then. */
   members: ReadonlyMap<number, object | undefined>;
   /** Processes that wait until it was joined or left; a mount that was killed has none. */
@@ -115,6 +117,28 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     if (lockspace.phase === 'leaving') return;
     lockspace.phase = 'leaving';
     tell(node, name, false);
+    if (lockspace.isAnswered) settle(node, name, 'left');
+  }
+
+  function settle(node: number, name: string, how: 'joined' | 'left' | 'refused'): void {
+    const { lockspaces } = kernelOf(node);
+    const lockspace = lockspaces.get(name);
+    if (lockspace?.phase === 'in') lockspace.isAnswered = true;
+    // A mount goes on only when its lockspace was started.
+    if (
+      lockspace === undefined ||
+      lockspace.phase === 'in' ||
+      (lockspace.phase === 'joining' && how === 'left')
+    )
+      return;
+    const waiting = [...lockspace.waiting];
+    lockspace.waiting.clear();
+    const isIn = lockspace.phase === 'joining' && how === 'joined';
+    if (isIn) lockspace.phase = 'in';
+    else lockspaces.delete(name);
+    for (const done of waiting) done(how !== 'refused');
+    // A mount that was killed meanwhile is undone by the kernel.
+    if (isIn && waiting.length === 0) unmount(node, name, () => {});
   }
 
   /** Another node goes on with the lockspace, too, or could at any moment. */
@@ -217,17 +241,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
             lockspace.runs = true;
             judge(node, name, members);
           }),
-        settle: (name, how) =>
-          call(() => {
-            const lockspace = find(node, name);
-            const waiting = [...lockspace.waiting];
-            lockspace.waiting.clear();
-            if (how === 'joined') lockspace.phase = 'in';
-            else kernelOf(node).lockspaces.delete(name);
-            for (const done of waiting) done(how !== 'refused');
-            // A mount that was killed meanwhile is undone by the kernel.
-            if (how === 'joined' && waiting.length === 0) unmount(node, name, () => {});
-          }),
+        settle: (name, how) => call(() => settle(node, name, how)),
       };
     },
     program: (node, service) => (run) => {

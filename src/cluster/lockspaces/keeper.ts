@@ -17,7 +17,7 @@ import {
 } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
-import { createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
+import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
 import type { LockspaceAnswer, LockspaceOrder } from './orders.ts';
 import type { Lockspace } from './plan.ts';
 
@@ -112,6 +112,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     notes = known ?? NO_NOTES;
     isRead = true;
     await lockManager.begin(deps.config().name);
+    if (notes.answering !== undefined) await tellKernel(notes.answering);
     const isUnclear = notes.taking === true;
     await note({ taking: true });
     // Who began to join before anybody listened is not told of.
@@ -171,23 +172,28 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   async function giveUp(event: LockspaceEvent): Promise<void> {
     const { lockspace, joins } = event;
     if (state === 'over' || events.get(lockspace) !== event || !isPending(event)) return;
-    if (!joins) return leave(lockspace);
+    if (!joins) return settle(lockspace, 'left');
     log.warn({ lockspace }, 'the lockspace can not be joined in time: its mount fails');
     await settle(lockspace, 'refused');
   }
 
-  async function leave(lockspace: string): Promise<void> {
-    const { [lockspace]: _, ...started } = notes.started;
-    await settle(lockspace, 'left');
-    await note({ started });
-  }
-
-  /** Noted first: an answer that is given twice would count for the next wait, too. */
-  async function settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void> {
+  /** Noted first: a node that had joined, and was taken for one that joins, would lose its locks on the others. */
+  async function settle(lockspace: string, how: Answering['how']): Promise<void> {
     const event = events.get(lockspace);
     if (event === undefined || !isPending(event)) return;
-    await note({ settled: { ...notes.settled, [lockspace]: event.number } });
+    const answering = { lockspace, how };
+    await note({ settled: { ...notes.settled, [lockspace]: event.number }, answering });
+    await tellKernel(answering);
+  }
+
+  /**
+   * The next daemon repeats an answer that may be missing, without which a mount waits for ever. One that is given twice counts for the
+   * next wait, too: that is an unmount, which needs nobody's consent.
+   */
+  async function tellKernel({ lockspace, how }: Answering): Promise<void> {
     await lockManager.settle(lockspace, how);
+    const { [lockspace]: _, ...others } = notes.started;
+    await note({ answering: undefined, ...(how !== 'joined' && { started: others }) });
   }
 
   async function look(): Promise<readonly Lockspace[]> {
@@ -219,7 +225,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const { round, off } = order;
     for (const id of off) await forget(id);
     for (const { name, members, fresh, left } of order.lockspaces) {
-      if (left.includes(deps.self)) await leave(name);
+      if (left.includes(deps.self)) await settle(name, 'left');
       else if (members.includes(deps.self)) {
         await lockManager.start(name, members, fresh);
         await note({ started: { ...notes.started, [name]: { round, members, stopped: false } } });

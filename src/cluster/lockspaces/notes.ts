@@ -13,8 +13,15 @@ export interface LockspaceNotes {
   readonly started: Readonly<Record<string, StartNote>>;
   /** Number of the last event of each lockspace that was settled. */
   readonly settled: Readonly<Record<string, number>>;
+  /** The answer to an event that may not have reached the kernel. */
+  readonly answering?: Answering | undefined;
   /** Whether a daemon was about to learn if they stand still: who asks again is not told any more. */
   readonly taking?: boolean;
+}
+
+export interface Answering {
+  readonly lockspace: string;
+  readonly how: 'joined' | 'left' | 'refused';
 }
 
 interface StoredNotes extends Partial<LockspaceNotes> {

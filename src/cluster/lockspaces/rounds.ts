@@ -31,7 +31,7 @@ export interface LockspaceRounds {
   underWay(): Promise<void> | undefined;
   /** Lockspaces as last seen. */
   known(): readonly LockspacePlan[];
-  /** Whether that member had a lockspace when it answered last. Before its first answer any may have one. */
+  /** Whether that member had a lockspace when it answered last. Before its first answer any may have one, and so may a node outside the view. */
   has(node: NodeId): boolean;
   stop(): void;
 }
@@ -128,7 +128,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
     look,
     underWay: () => (isBusy ? running : undefined),
     known: () => plans,
-    has: (node) => holders.has(node),
+    has: (node) => holders.has(node) || !members.some(({ id }) => id === node),
     stop() {
       isOver = true;
       cancel();

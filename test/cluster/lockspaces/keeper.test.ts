@@ -127,3 +127,39 @@ test('nobody held them, and that could not be noted: they count as stopped also 
   expect(looks).toBe(2);
   expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
 });
+
+test('a daemon ends before the kernel has heard that a mount may go on: the next one tells it, once', async () => {
+  const { timeline, files, life, done } = testDisk();
+  const answers: string[] = [];
+  const nothing = async (): Promise<void> => {};
+  const keeperWith = (settle: LockManager['settle'], members: readonly number[]) =>
+    createLockspaceKeeper({
+      ...{ self: 1, boot: boot(1), config: () => clusterConfig({ nodes: 1, services: [] }) },
+      ...{ isNeeded: () => true, files, runFolder: '/run/picket', epoch: () => EPOCH },
+      ...{
+        confirmed: () => undefined,
+        changed: () => {},
+        clock: createClock(timeline, 0, life),
+        log: SILENT,
+      },
+      lockManager: {
+        ...{ begin: nothing, addPeer: nothing, removePeer: nothing, stop: nothing, start: nothing, settle },
+        ...{ isLedByOthers: async () => false, peers: async () => [] },
+        lockspaces: async () => new Map([['images', members]]),
+        async follow(_folder, told) {
+          told({ lockspace: 'images', joins: true, number: 1 });
+          return { held: true, end: () => {} };
+        },
+      },
+    });
+  const first = keeperWith(() => new Promise(() => {}), []);
+  await done(first.follow());
+  void first.answer(START);
+  await timeline.run(1_000, () => {});
+  for (const _ of ['next', 'last']) {
+    const keeper = keeperWith(async (_name, how) => void answers.push(how), [1]);
+    await done(keeper.follow());
+    expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in' }] });
+  }
+  expect(answers).toEqual(['joined']);
+});
