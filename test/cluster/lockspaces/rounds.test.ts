@@ -50,3 +50,15 @@ test('a round is under way until its members have answered, and not while it wai
   expect(rounds.underWay()).toBeUndefined();
   rounds.stop();
 });
+
+test('only a member that has said so has no lockspace: a node outside the view may not be recorded as left', async () => {
+  const rounds = createLockspaceRounds({
+    ...{ view: view(1, 1, 1), order: async () => ({ lockspaces: [] }), mayDecide: () => false },
+    ...{ absent: () => new Set(), off: () => [], left: () => [], changed: () => {} },
+    clock: createClock(createTimeline(), 0, { over: false }),
+  });
+  expect(rounds.has(1)).toBe(true);
+  rounds.look();
+  await rounds.underWay();
+  expect([rounds.has(1), rounds.has(2)]).toEqual([false, true]);
+});
