@@ -2,7 +2,7 @@
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { originOf } from '#src/agents/ocf.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
-import { type AskPorts, ask } from './ask-host.ts';
+import { ANSWER_WITHIN, type AskPorts, ask } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
 import { groupFindings } from './groups-here.ts';
 import { createGuess } from './guesses.ts';
@@ -16,15 +16,15 @@ const GUESTS = '/etc/libvirt/qemu';
 const OCF_AGENTS = '/usr/lib/ocf/resource.d';
 const NO_WATCHDOG = 'modprobe softdog makes /dev/watchdog, where there is none of hardware';
 
-/** Looks for all of them at once; what does not answer in time has no finding. Never rejects. */
+/** Looks for all of them at once; what does not answer in time has no finding, except for storage. Never rejects. */
 export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]): Promise<readonly Finding[]> {
   const found = await Promise.all([
     pathFindings(ports, wanted),
     unitFindings(ports, wanted),
     missingAddresses(ports, wanted),
     groupFindings(ports, wanted),
-    drbdFindings(ports, wanted),
-    lockspaceFindings(ports, wanted),
+    orUnchecked(ports, wanted, 'drbd', drbdFindings),
+    orUnchecked(ports, wanted, 'lockspace', lockspaceFindings),
     idleOnXen(ports, wanted),
   ]);
   const once = new Map(
@@ -34,6 +34,26 @@ export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]):
       .toReversed() as [string, Finding][],
   );
   return found.flat().filter((finding) => once.get(keyOf(finding)) === finding);
+}
+
+/** The findings about storage, and a warning where a program gave no answer: "no problems" would be taken for a promise. */
+async function orUnchecked(
+  { commands }: AskPorts,
+  all: readonly Wanted[],
+  kind: 'drbd' | 'lockspace',
+  find: (ports: AskPorts, all: readonly Wanted[]) => Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  let isLate = false;
+  const run: typeof commands.run = async (...call) => {
+    const outcome = await commands.run(...call);
+    isLate ||= outcome.kind === 'timed-out';
+    return outcome;
+  };
+  const found = await find({ commands: { run } }, all);
+  const wanted = all.find((one) => one.kind === kind);
+  if (!isLate || wanted === undefined) return found;
+  const message = `not checked in full: a program of this host gave no answer within ${ANSWER_WITHIN / 1_000} s`;
+  return [...found, { wanted, message, hint: 'check again when the host and its disks are less busy' }];
 }
 
 /**

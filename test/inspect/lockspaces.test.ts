@@ -159,11 +159,18 @@ test.each<[string, PretendedHost]>([
   ['a table that was cut', print(TUNE, TABLE.slice(0, 200))],
   ['no list of journals', print(EDIT, JOURNALS.replace(/journal\d.*\n/g, ''))],
   ['settings of another form', print(LVMCONFIG, '')],
-  ...['tunegfs2', 'gfs2_edit', 'vgs', 'lvmconfig', 'systemctl', 'sh'].map(
-    (program): [string, PretendedHost] => [`${program} that hangs`, { ...HOST, hangs: [program] }],
-  ),
+  ['vgs that hangs', { ...HOST, hangs: ['vgs'] }],
   ['a host that tells nothing', { paths: { '/usr/sbin/tunegfs2': 'program' } }],
 ])('%s: nothing is said', async (_, host) => expect((await look(host)).lines).toEqual([]));
+
+test.each(['tunegfs2', 'gfs2_edit', 'lvmconfig', 'systemctl', 'sh'])(
+  '%s that hangs: it is said that not all was checked',
+  async (program) => {
+    expect((await look({ ...HOST, hangs: [program] })).lines).toEqual([
+      expect.stringMatching(/^warning: .*not checked in full: .* no answer within 3 s \(check again/),
+    ]);
+  },
+);
 
 test('a device that can not be read is not opened for writing', async () => {
   const { ran } = await look({ ...HOST, fails: { [TUNE]: [74, 'Wrong medium type'] } });

@@ -251,7 +251,8 @@ test.each(['sh', 'systemctl', 'vgs', 'drbdadm', 'ip'])(
       '<script name="s" file="/opt/x"/><systemd name="x"/><lvm name="v" vg_name="x"/><ocf name="r" agent="linbit:drbd" drbd_resource="x"/>';
     const text = service(inside).replace('10.0.0.1', '10.0.7.1');
     expect(await said(text)).toHaveLength(5);
-    expect(await said(text, 'n1', { ...HOST, hangs: [program] })).toHaveLength(4);
+    const lines = await said(text, 'n1', { ...HOST, hangs: [program] });
+    expect(lines.filter((line) => !line.includes('not checked in full'))).toHaveLength(4);
   },
 );
 

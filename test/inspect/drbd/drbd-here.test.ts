@@ -171,9 +171,11 @@ test('drbd.service stays where DRBD has resources that are not in cluster.xml', 
 });
 
 test.each(['drbdadm', 'systemctl', 'lvmconfig', 'readlink', 'sh'])(
-  '%s that hangs says nothing',
+  '%s that hangs: it is said that not all was checked',
   async (program) => {
-    expect((await look({ ...HOST, hangs: [program] })).lines).toEqual([]);
+    expect((await look({ ...HOST, hangs: [program] })).lines).toEqual([
+      expect.stringContaining('not checked in full'),
+    ]);
   },
 );
 
