@@ -52,8 +52,11 @@ async function allQemus(files: Proc): Promise<Qemus> {
   return found;
 }
 
-/** For the QEMU of the system's libvirt only. Reads every process of the host once. */
+/** For the QEMU of the system's libvirt only. Proves an absence by reading every process of the host in turn. */
 export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
+  // A host on which libvirt does not answer is busy, and all its guests ask at once: the slow way would outlast their monitors.
+  const living = await livingQemu(files, name);
+  if (living !== undefined) return { kind: 'lives', pid: living };
   let pids: readonly string[];
   try {
     pids = (await files.list('/proc')).filter((entry) => /^\d+$/.test(entry));
