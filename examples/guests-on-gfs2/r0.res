@@ -18,6 +18,7 @@ resource r0 {
 		verify-alg crc32c; # for: drbdadm verify r0
 	}
 	handlers {
+		# Longer than deadtime and a fence, shorter than a start of the <drbd> may take (90 s): docs/drbd.md.
 		fence-peer          "/usr/bin/picket-drbd-fence-peer --timeout 60";
 		unfence-peer        "/usr/bin/picket-drbd-unfence-peer unfence-peer";
 		after-resync-target "/usr/bin/picket-drbd-unfence-peer after-resync-target";
