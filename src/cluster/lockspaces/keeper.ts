@@ -180,7 +180,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   /** Noted first: a node that had joined, and was taken for one that joins, would lose its locks on the others. */
   async function settle(lockspace: string, how: Answering['how']): Promise<void> {
     const event = events.get(lockspace);
-    if (event === undefined || !isPending(event)) return;
+    // An unmount that has waited too long is over by itself, and a mount may have begun before the order for the unmount is here.
+    if (event === undefined || !isPending(event) || event.joins === (how === 'left')) return;
     const answering = { lockspace, how };
     await note({ settled: { ...notes.settled, [lockspace]: event.number }, answering });
     await tellKernel(answering);

@@ -11,7 +11,7 @@ import { boot, epoch } from '#test/membership/support/samples.ts';
 
 const EPOCH = epoch(1);
 const LOOK: LockspaceOrder = { epoch: EPOCH, step: 'look' };
-const START: LockspaceOrder = {
+const START: Extract<LockspaceOrder, { step: 'start' }> = {
   ...{ epoch: EPOCH, step: 'start', round: [1, 1], off: [] },
   lockspaces: [{ name: 'images', members: [1], fresh: [1], left: [] }],
 };
@@ -128,9 +128,9 @@ test('nobody held them, and that could not be noted: they count as stopped also 
   expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
 });
 
-test('a daemon ends before the kernel has heard that a mount may go on: the next one tells it, once', async () => {
+/** Keepers of one boot, in which a mount has begun. */
+function mounting() {
   const { timeline, files, life, done } = testDisk();
-  const answers: string[] = [];
   const nothing = async (): Promise<void> => {};
   const keeperWith = (settle: LockManager['settle'], members: readonly number[]) =>
     createLockspaceKeeper({
@@ -152,6 +152,22 @@ test('a daemon ends before the kernel has heard that a mount may go on: the next
         },
       },
     });
+  return { timeline, done, keeperWith };
+}
+
+test('an order to leave that comes when the next mount has begun is not taken for that', async () => {
+  const { done, keeperWith } = mounting();
+  const keeper = keeperWith(async () => {}, []);
+  await done(keeper.follow());
+  const lockspaces = [{ name: 'images', members: [], fresh: [], left: [1] }];
+  expect(await done(keeper.answer({ ...START, lockspaces }))).toMatchObject({
+    lockspaces: [{ phase: 'joining' }],
+  });
+});
+
+test('a daemon ends before the kernel has heard that a mount may go on: the next one tells it, once', async () => {
+  const { timeline, done, keeperWith } = mounting();
+  const answers: string[] = [];
   const first = keeperWith(() => new Promise(() => {}), []);
   await done(first.follow());
   void first.answer(START);
