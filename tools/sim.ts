@@ -5,7 +5,7 @@
  *   npm run sim -- [--update] test/scenarios/*.scenario
  *   npm run sim -- --sabotage NAME|all [--jobs J]
  *
- * `--with '<drbd'` plays seeds whose cluster.xml has that text. The last line is one JSON object. Exit code 0: no rule
+ * `--with '<drbd'` plays seeds whose cluster.xml has that text; several: all of them. The last line is one JSON object. Exit code 0: no rule
  * broke; 1: one did, or a file is not as it says; 2: bad arguments.
  */
 import { parseArgs } from 'node:util';
@@ -22,7 +22,7 @@ function read(): Promise<number> {
       seeds: { type: 'string' },
       from: { type: 'string' },
       nodes: { type: 'string' },
-      with: { type: 'string' },
+      with: { type: 'string', multiple: true },
       minutes: { type: 'string' },
       jobs: { type: 'string' },
       shrink: { type: 'string' },
@@ -48,7 +48,7 @@ function read(): Promise<number> {
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
     nodes: whole('nodes', values.nodes, [2, 16]),
-    only: values.with,
+    only: values.with ?? [],
     minutes,
     jobs,
     shrinkSeconds: number('shrink', values.shrink, [0, 86_400]) ?? 60,

@@ -57,6 +57,8 @@ export interface Groundwork {
   restore(operation: Operation): Promise<OperationResult>;
   /** Looks at it, and changes nothing. Cheap: it is asked every few seconds. */
   look(operation: Operation): Promise<Unready>;
+  /** Undoes `restore`. Called only while the resource is stopped here. */
+  takeDown(operation: Operation): Promise<OperationResult>;
 }
 
 /** What speaks against a service on this node because of its groundwork, each in one line; absent when nothing does. */
@@ -69,6 +71,8 @@ export interface Unready {
   readonly leave?: string;
   /** Only a person can mend it: putting it right again and again could do harm. */
   readonly byHand?: boolean;
+  /** Nothing of it is up on this node. */
+  readonly down?: boolean;
 }
 
 /**

@@ -15,7 +15,10 @@ export function createNodeServices(
   services: () => readonly ServiceConfig[],
   reported: (event: LocalEvent) => void,
   about: Required<
-    Pick<LocalDeps, 'mayMend' | 'migrates' | 'isUnmanaged' | 'groundworkChanged' | 'needsReset'>
+    Pick<
+      LocalDeps,
+      'mayMend' | 'migrates' | 'isUnmanaged' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'
+    >
   >,
 ): LocalServices {
   const local = createLocalServices({

@@ -125,6 +125,7 @@ export class Node implements ClusterControl {
         migrates: (service) =>
           serviceEntry(this.#membership.agreement.ledger, service)?.state === 'migrating',
         isUnmanaged: (service) => isUnmanaged(this.#membership.agreement.ledger, service),
+        forbidsGroundwork: () => this.#quorum.forbidsGroundwork(),
         groundworkChanged: () => this.#watches.readinessChanged(),
         needsReset: (why) => this.#restrict.reboots.needsReset(why),
       },
@@ -241,7 +242,7 @@ export class Node implements ClusterControl {
     });
     this.report = createReportDesk({ ...parts, node: deps, rpc: () => this.#rpc });
     this.#forwarded = createForwardedCommands(clock);
-    const gone = (): Promise<void> | undefined => this.#quorum.watchdog?.left();
+    const gone = this.#quorum.left;
     const recalled = (): string | undefined => this.#restrict.reboots.recalled();
     this.#departure = createDeparture({ ...parts, self: self.id, local: this.#local, recalled, gone });
     const { catalog, dmiFolder, runFolder, events } = deps;

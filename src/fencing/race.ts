@@ -62,7 +62,7 @@ export function turnOf(self: Contender, peer: Contender): Turn {
     return { place: 'first', why: `carries as much (${weights}) and has the lower node id` };
   const because =
     self.weight < peer.weight
-      ? `node ${peer.id} carries more (${weights})`
+      ? `node ${peer.id} carries more (weight ${peer.weight} against ${self.weight})`
       : `node ${peer.id} carries as much (${weights}) and has the lower node id`;
   return { place: 'second', why: `lets the other go first: ${because}` };
 }

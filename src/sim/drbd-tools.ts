@@ -75,6 +75,10 @@ async function admin(
       if (world.isUsed(device, node)) return refused('(-12) Device is held open by someone');
       mine.role = 'Secondary';
       return undefined;
+    case 'down':
+      if (world.isUsed(device, node)) return refused('(-12) Device is held open by someone');
+      if (mine.up) world.down(device, node);
+      return undefined;
     case 'resume-io':
       if (mine.frozen) world.goOn(device, node);
       return undefined;

@@ -23,6 +23,8 @@ export interface Side {
   data: number;
   /** It went on without its peer since they were connected last. */
   wentOn: boolean;
+  /** It has not been down since they were connected last, so it takes itself for up to date. */
+  stayedUp: boolean;
 }
 
 /** What cluster.xml makes of a device. */
@@ -39,8 +41,6 @@ export interface Device extends DeviceUse {
   connected: boolean;
   /** One of its hosts has booted: that connection is over, though the other has not noticed yet. */
   broken: boolean;
-  /** Losses of power of both hosts when they were connected last. */
-  losses: readonly number[];
   /** Counts connections: what a handler says is about the one that was lost. */
   era: number;
   /** Writes that were acknowledged to the guest. */
@@ -79,6 +79,8 @@ export interface DrbdWorld {
   isUsed(device: Device, node: number): boolean;
   /** The node goes on without its peer, whose copy is outdated from now on. */
   goOn(device: Device, node: number): void;
+  /** The node takes its side down, and tells a peer that it reaches. */
+  down(device: Device, node: number): void;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
   /** Somebody makes the service's disks Secondary there, by hand. */
@@ -118,7 +120,6 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     noticesAt: undefined,
     era: 0,
     written: 0,
-    losses: [],
     excused: false,
   }));
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
@@ -161,10 +162,9 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     return false;
   }
 
-  /** The peer counts as off. What was connected last must really have lost its power since. */
+  /** The peer counts as off. What was connected last must really have lost its power since, or gone down. */
   function judge(device: Device, node: number, peer: SimHost): true {
-    const wasOff = !peer.powered || peer.losses > (device.losses[peer.id - 1] ?? 0);
-    if (!wasOff && !parts.excused() && !device.excused)
+    if (side(device, peer.id).stayedUp && !parts.excused() && !device.excused)
       parts.report(
         'S6',
         `${device.name} on node ${node} may go on alone, and its peer has been on all the time`,
@@ -208,6 +208,19 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     }
   }
 
+  function vanish(device: Device, one: Side): void {
+    const disk = one.disk === 'Inconsistent' ? 'Inconsistent' : one.wentOn ? 'UpToDate' : 'Consistent';
+    device.broken = device.connected;
+    Object.assign(one, {
+      up: false,
+      stayedUp: false,
+      role: 'Secondary',
+      frozen: false,
+      twoPrimaries: false,
+      disk,
+    });
+  }
+
   function meet(device: Device): void {
     const [one, other] = device.sides;
     device.era += 1;
@@ -225,11 +238,11 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     const wasExcused = device.excused;
     device.excused = parts.excused();
     device.connected = true;
-    device.losses = parts.hosts().map(({ losses }) => losses);
     const behind = one.wentOn ? other : other.wentOn ? one : undefined;
     for (const each of device.sides) {
       each.frozen = false;
       each.wentOn = false;
+      each.stayedUp = true;
       each.disk = each === behind || each.disk === 'Inconsistent' ? 'Inconsistent' : 'UpToDate';
     }
     // Two guests have written, so what one of them wrote last is gone.
@@ -303,6 +316,14 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => goOn(device, side(device, node)),
+    down(device, node) {
+      const peer = side(device, 3 - node);
+      const isTold = device.connected && !device.broken && peer.up && parts.reaches();
+      vanish(device, side(device, node));
+      if (!isTold) return;
+      Object.assign(device, { connected: false, broken: false, resync: undefined });
+      if (peer.role === 'Primary' && peer.disk === 'UpToDate') goOn(device, peer);
+    },
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
     demote(service, node) {
@@ -319,13 +340,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     changed,
     powerLost(node) {
       for (const listener of [...listeners]) if (listener.node === node) listeners.delete(listener);
-      for (const device of all) {
-        const one = device.sides[node - 1];
-        if (one === undefined) continue;
-        const disk = one.disk === 'Inconsistent' ? 'Inconsistent' : one.wentOn ? 'UpToDate' : 'Consistent';
-        device.broken = device.connected;
-        Object.assign(one, { up: false, role: 'Secondary', frozen: false, twoPrimaries: false, disk });
-      }
+      for (const device of all) if (node <= device.sides.length) vanish(device, side(device, node));
     },
     wrong() {
       for (const { name, sides, connected, shared } of all) {
@@ -349,5 +364,6 @@ function newSide(): Side {
     twoPrimaries: false,
     data: 0,
     wentOn: false,
+    stayedUp: false,
   };
 }

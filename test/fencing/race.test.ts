@@ -32,7 +32,7 @@ describe('of two nodes', () => {
 
   test('the reason names the weights', () => {
     expect(turnOf({ id: 1, weight: 5 }, { id: 2, weight: 10 }).why).toBe(
-      'lets the other go first: node 2 carries more (weight 5 against 10)',
+      'lets the other go first: node 2 carries more (weight 10 against 5)',
     );
   });
 });

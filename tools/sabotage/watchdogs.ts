@@ -45,6 +45,20 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'watchdog-minority-is-reset',
   },
   {
+    name: 'secondary-outlasts-its-fence',
+    what: 'A node that runs nothing feeds its watchdog without a majority, though its DRBD devices are up.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/quorum/controller.ts',
+        find: '(guardsGroundwork() && deps.local.groundwork.mayBeUp())',
+        replace: 'false',
+      },
+    ],
+    seeds: 0,
+    scenario: 'watchdog-resets-an-idle-secondary',
+  },
+  {
     name: 'silence-of-the-coordinator-alone',
     what: 'A node counts as reset when the coordinator has not heard it for long, whoever else answers it.',
     rules: ['S1', 'S2'],

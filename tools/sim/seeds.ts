@@ -13,8 +13,8 @@ export interface SeedOptions {
   readonly seeds: number;
   readonly from: number;
   readonly nodes: number | undefined;
-  /** Only scenarios whose cluster.xml has this text. */
-  readonly only: string | undefined;
+  /** Only scenarios whose cluster.xml has all these texts. */
+  readonly only: readonly string[];
   /** Wall time for playing. */
   readonly minutes: number | undefined;
   readonly jobs: number;
@@ -79,15 +79,17 @@ export async function playSeeds(options: SeedOptions): Promise<number> {
   const progress = setInterval(() => console.error(words(totals, began)), PROGRESS_MS);
   const end = options.minutes === undefined ? Infinity : began + options.minutes * 60_000;
   const { only } = options;
+  const isWanted = (seed: number): boolean =>
+    only.every((text) => simulationOf(seed, options.nodes).xml.includes(text));
   let next = options.from;
   let taken = 0;
   const take = (): number | undefined => {
     if (taken === options.seeds || performance.now() >= end) return undefined;
     const first = next;
-    while (only !== undefined && !simulationOf(next, options.nodes).xml.includes(only)) {
+    while (!isWanted(next)) {
       next += 1;
       if (next - first === MOST_WITHOUT) {
-        throw new WrongArguments(`--with: no cluster.xml from seed ${first} on has "${only}"`);
+        throw new WrongArguments(`--with: no cluster.xml from seed ${first} on has "${only.join('" and "')}"`);
       }
     }
     taken += 1;

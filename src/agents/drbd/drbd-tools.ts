@@ -27,6 +27,8 @@ const NO_MODULE = /connect to 'drbd' generic netlink family/;
 export interface DrbdTools extends Drbd {
   /** Brings the resource up as its configuration says: attached, connected, and with the options written there. */
   adjust(resource: string): Promise<string | undefined>;
+  /** Disconnects and detaches the resource. A peer that is Primary goes on without asking its handler. */
+  down(resource: string): Promise<string | undefined>;
   /** Whether both nodes may be Primary, until the next `adjust`. A connected peer takes the option over. */
   allowTwoPrimaries(resource: string, allowed: boolean): Promise<string | undefined>;
   /** Whether DRBD asks its fence-peer handler about a peer that is missing; undefined when that can't be told. */
@@ -89,6 +91,7 @@ export function createDrbd(
     },
     resumeIo: (resource) => act(['resume-io', resource]),
     adjust: (resource) => act(['adjust', resource], ADJUST_LIMIT),
+    down: (resource) => act(['down', resource]),
     promote: (resource, timeout) => act(['primary', resource], timeout),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>

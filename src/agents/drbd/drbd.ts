@@ -73,23 +73,13 @@ export function createDrbdAgent(): Agent {
       : { status: 'degraded', ...fault, reason: `DRBD ${name}: ${fault.reason}` };
   }
 
-  async function restore(operation: Operation): Promise<OperationResult> {
-    const name = resourceOf(operation);
-    const tools = toolsFor(operation);
-    const reason = await tools.adjust(name);
-    // Of three hosts, mostly two have the resource.
-    return reason === undefined || NOT_HERE.test(reason)
-      ? { ok: true }
-      : { ok: false, reason, timedOut: false };
-  }
-
   async function look(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
     const found = await watching(operation).look(name);
     if (found !== undefined && !('problem' in found)) return unready(found, operation.nodeName);
     const why =
       found === undefined ? `DRBD ${name} is not up here: drbdadm adjust ${name} says why` : found.problem;
-    return { start: why, move: why };
+    return { start: why, move: why, down: found === undefined || found.missing === true };
   }
 
   return {
@@ -109,8 +99,19 @@ export function createDrbdAgent(): Agent {
     monitor,
     watch: (operation, changed) => watching(operation).listen(changed),
     share,
-    groundwork: { restore, look },
+    groundwork: {
+      look,
+      restore: async (operation) => resultOf(await toolsFor(operation).adjust(resourceOf(operation))),
+      takeDown: async (operation) => resultOf(await toolsFor(operation).down(resourceOf(operation))),
+    },
   };
+}
+
+/** Result of bringing a resource up or down. Of three hosts, mostly two have it. */
+function resultOf(reason: string | undefined): OperationResult {
+  return reason === undefined || NOT_HERE.test(reason)
+    ? { ok: true }
+    : { ok: false, reason, timedOut: false };
 }
 
 const NOT_HERE = /not defined in your config/;

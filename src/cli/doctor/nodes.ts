@@ -80,7 +80,7 @@ export function hostFindings(
     add('disk', 'error', `${disk.path} is read-only (${disk.mount})`, 'journalctl -k -p err -n 20');
   else if (disk !== undefined && disk.free < LITTLE_ROOM) {
     const text = `only ${bytes(disk.free)} are free under ${disk.path} (${disk.mount})`;
-    add('disk', 'error', text, ['du', '-xh', '--threshold=100M', disk.mount]);
+    add('disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
     const text = `the disk under ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every decision waits for one`;

@@ -6,6 +6,7 @@ import { FORWARD_MS } from '#src/cluster/api/cluster-rpc.ts';
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/cluster/api/commands.ts';
 import type { ResultCode } from '#src/cluster/api/result-code.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import { type SignOfLife, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import {
@@ -246,8 +247,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     { althoughPowerIsOn }: ConfirmDownCommand,
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
-    const isLost = deps.coordinator() !== undefined && nodeRecord(ledger, node.id).standing === 'lost';
-    if (althoughPowerIsOn === true || !(isLost || activeView === undefined)) return undefined;
+    const isGone = deps.coordinator() !== undefined && mayBeConfirmed(nodeRecord(ledger, node.id));
+    if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
     const [device, address] = await Promise.all([
       readsOn(deps.ports, node, READ_WITHIN_MS),
       // One that was silent until now is not asked: that would take a second more.

@@ -114,7 +114,12 @@ function aboutOutsider({ peer }: DrbdFacts, back: string): DrbdDecision {
   if (peer.heard) return told('wait', `${peer.name} ${past}, but is heard`, ends);
   if (peer.power === undefined) return told('look', `${peer.name} ${past}: reading its power`, ends);
   if (peer.power.off !== undefined) return told('fenced', `${peer.name} is off: ${peer.power.off}`, '');
-  return told('look', `${peer.name} ${past}, and may have power`, ends);
+  const byHand = `; if you have made sure that it is off: picket confirm-down ${peer.name}`;
+  return told(
+    'look',
+    `${peer.name} ${past}, and may have power`,
+    peer.standing === 'left' ? ends + byHand : ends,
+  );
 }
 
 function told(kind: DrbdDecision['kind'], why: string, ends: string): DrbdDecision {

@@ -79,7 +79,7 @@ export interface FenceController {
   /** ms since the node was confirmed off in this view; undefined when it was not. */
   offFor(node: NodeId): Millis | undefined;
   job(node: NodeId): FenceJob | undefined;
-  /** Records an operator's confirmation that a lost node is down: whether that is in force. Undefined for others. */
+  /** Records an operator's confirmation that a node is down: whether that is in force. Undefined where it can't be. */
   confirmDown(node: NodeId, why: string): Promise<boolean> | undefined;
   /** Records that the node's watchdog must have reset it, as `evidence` says. False when it is not lost any more. */
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
@@ -103,6 +103,11 @@ interface Run {
   job: FenceJob | undefined;
   /** Time of the first command in the attempt in progress, monotonic ms. */
   orderedAt?: Millis | undefined;
+}
+
+/** Whether an operator can say that the node is off. Of one that left only DRBD has to know, if its power can't be read. */
+export function mayBeConfirmed({ standing }: NodeRecord): boolean {
+  return standing === 'lost' || standing === 'left';
 }
 
 export function createFenceController(deps: FenceControllerDeps): FenceController {
@@ -360,7 +365,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     job: (node) => runs.get(node)?.job,
     confirmDown(node, why) {
-      if (recordOf(node).standing !== 'lost') return proofs.get(node);
+      if (!mayBeConfirmed(recordOf(node))) return proofs.get(node);
       const run = runs.get(node);
       void run?.job?.cancel();
       return prove(node, run, { method: 'operator', evidence: why }, why);

@@ -10,7 +10,12 @@
  * Fence devices of the node are used meanwhile; whichever is first proves it.
  */
 
-import { countedOn, resetWithin, type WatchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import {
+  countedOn,
+  fencesItself,
+  resetWithin,
+  type WatchdogTerms,
+} from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
@@ -48,11 +53,6 @@ const DEADTIMES_TO_RETURN = 3;
 export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceTimeouts {
   const { clock, ledger, view, fences } = deps;
   const stopped = new AbortController();
-
-  function isFencedByTimeout(node: NodeId): boolean {
-    const configured = deps.config().nodes.find(({ id }) => id === node);
-    return configured?.fence.some(({ self }) => self === true) === true;
-  }
 
   async function silentSpan(node: NodeId): Promise<Silence> {
     const asked = clock.now();
@@ -113,7 +113,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
 
   return {
     begin() {
-      for (const node of fences.lost()) if (isFencedByTimeout(node)) void waitOut(node);
+      for (const node of fences.lost()) if (fencesItself(deps.config().nodes, node)) void waitOut(node);
     },
     stop: () => stopped.abort(),
   };

@@ -58,15 +58,19 @@ export function sameTerms(a: WatchdogTerms | undefined, b: WatchdogTerms | undef
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
+/** Whether the node has `<method name="self">`: the others count it as off by time. */
+export function fencesItself(nodes: ClusterConfig['nodes'], node: NodeId): boolean {
+  return nodes.find(({ id }) => id === node)?.fence.some((method) => method.self === true) === true;
+}
+
 /** Terms that cluster.xml sets for that node. */
 export function configuredTerms(
   { heartbeat, quorum, nodes }: ClusterConfig,
   self: NodeId,
 ): Pick<WatchdogTerms, 'patience' | 'strict'> {
-  const counted = nodes.find(({ id }) => id === self)?.fence.some((method) => method.self === true) === true;
   return {
     patience: heartbeat.deadtime + quorum.noQuorumGrace,
-    strict: counted || quorum.noQuorumPolicy !== 'freeze',
+    strict: fencesItself(nodes, self) || quorum.noQuorumPolicy !== 'freeze',
   };
 }
 

@@ -9,6 +9,7 @@ import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
@@ -85,6 +86,10 @@ export interface QuorumController {
   viewChanged(): void;
   /** Why nothing is started here now. */
   forbidsStart(): string | undefined;
+  /** Why no replicated device is brought up here now. */
+  forbidsGroundwork(): string | undefined;
+  /** Call it when this node has left: ends its watchdog, and first what must not be up without that. */
+  left(): Promise<void>;
   /** This node's watchdog; undefined where the host gives no access to one. */
   readonly watchdog: WatchdogController | undefined;
   useKeys(keys: ClusterKeys): void;
@@ -150,7 +155,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       // A file system that several nodes write is left mounted by whoever says by mistake that its service has stopped.
       owns: () =>
         config().services.some(({ id }) => deps.local.localState(id) !== 'stopped') ||
-        deps.lockspaces().mayHaveAny(),
+        deps.lockspaces().mayHaveAny() ||
+        (guardsGroundwork() && deps.local.groundwork.mayBeUp()),
       joining: () => membership().state === 'joining',
       mustStop: () => noQuorum.mustEnd(),
       ledger: () => membership().agreement.ledger,
@@ -160,6 +166,14 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       log,
       emit,
     });
+
+  /**
+   * Whether DRBD's devices are up only under the watchdog. The peer's DRBD is told that this node is off when time has run
+   * out: a copy that stayed up would remain UpToDate, and be promoted later without what the peer wrote since.
+   */
+  function guardsGroundwork(): boolean {
+    return fencesItself(config().nodes, deps.self.id);
+  }
 
   function agreeing(): boolean {
     if (membership().agreement.activeView !== undefined) return false;
@@ -210,6 +224,15 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       if (membership().agreement.isCoordinator) recheck = clock.after(1, changed);
     },
     forbidsStart: () => noQuorum.forbidsStart() ?? watchdog?.forbidsStart(),
+    forbidsGroundwork() {
+      if (!guardsGroundwork()) return undefined;
+      if (membership().state !== 'joining') return watchdog?.forbidsStart();
+      return 'a node that counts as off by its watchdog brings it up when it has joined the cluster';
+    },
+    async left() {
+      if (guardsGroundwork()) await deps.local.groundwork.takeDown();
+      await watchdog?.left();
+    },
     watchdog,
     useKeys: watch.useKeys,
     now: watch.now,

@@ -287,7 +287,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       // A watchdog that is just being opened would be fed by nobody.
       await inHand;
       publisher.stop();
-      if (watchdog === undefined || deps.owns()) return;
+      if (watchdog === undefined) return;
+      if (deps.owns()) return starve('this node has left, and something is still up here');
       const { nowayout } = watchdog;
       state = 'released';
       await notes.forget();

@@ -14,7 +14,7 @@ export interface FeedingInput {
   readonly now: Millis;
   /** deadtime + no_quorum_grace. */
   readonly patience: Millis;
-  /** Whether a service runs here, or may run, or a file system is mounted that other nodes write. */
+  /** Whether a service may run here, a file system is mounted that others write, or a disk is up that must not outlast a fence. */
   readonly owns: boolean;
   /** Whether a majority is needed to feed. Not so where nobody counts on the watchdog and the policy keeps services. */
   readonly strict: boolean;
@@ -34,7 +34,7 @@ export function judgeFeeding(input: FeedingInput): Feeding {
   const since = supportedAt === undefined ? 'yet' : `for ${Math.round((now - supportedAt) / 1_000)} s`;
   return {
     feed: false,
-    why: `no majority of the nodes has heard this one ${since}, and services may run here`,
+    why: `no majority of the nodes has heard this one ${since}, and services or their disks may be up here`,
   };
 }
 

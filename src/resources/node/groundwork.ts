@@ -1,6 +1,6 @@
 /**
  * Keeps ready on this node what its services need for a start, whether they run here or not (Agent.groundwork), and
- * knows what is missing. It waits for nobody: a disk is connected before the node is a member of anything.
+ * knows what is missing. It waits for no peer: unless `forbids` says so, a disk is connected before the node is a member.
  */
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -12,11 +12,13 @@ import { createSlots } from './slots.ts';
 
 export interface GroundworkDeps {
   readonly registry: AgentRegistry;
-  readonly runner: Pick<ResourceRunner, 'restore' | 'lookAtGroundwork' | 'watch'>;
+  readonly runner: Pick<ResourceRunner, 'restore' | 'takeDown' | 'lookAtGroundwork' | 'watch'>;
   /** Whether the service is between two nodes. What it stands on is in use on both then, and is left alone. */
   readonly migrates: (service: string) => boolean;
   /** Whether an operator sees to the service: what he takes apart stays so. */
   readonly isUnmanaged: (service: string) => boolean;
+  /** Why nothing is brought up now. */
+  readonly forbids: () => string | undefined;
   readonly clock: Clock;
   /** Called when something else speaks against a service here than before. */
   readonly changed: () => void;
@@ -47,6 +49,8 @@ interface Kept {
   unready: Unready;
   /** When it last became ready for anything, monotonic ms; undefined until it was seen so. */
   readySince: Millis | undefined;
+  /** Whether it may be up: true until a look has found it down, and from the beginning of each `restore`. */
+  mayBeUp: boolean;
   /** Why it could not be made ready; empty when it is. */
   problem: string;
   /** Whether it has to be put right. */
@@ -54,7 +58,8 @@ interface Kept {
   /** When to try again after a failure, monotonic ms. */
   tryAt: Millis;
   pauseNext: Millis;
-  busy: boolean;
+  /** The round of attendOnce in progress. */
+  busy: Promise<void> | undefined;
   /** Something has changed since the look in progress began. */
   again: boolean;
   timer: Cancel;
@@ -77,11 +82,12 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
       resource,
       unready: UNKNOWN,
       readySince: undefined,
+      mayBeUp: true,
       problem: '',
       due: true,
       tryAt: 0,
       pauseNext: FIRST_PAUSE_MS,
-      busy: false,
+      busy: undefined,
       again: false,
       timer: () => {},
       unwatch: () => {},
@@ -93,17 +99,17 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
 
   async function attend(kept: Kept): Promise<void> {
     if (kept.over) return;
-    if (kept.busy) {
+    if (kept.busy !== undefined) {
       kept.again = true;
       return;
     }
-    kept.busy = true;
     kept.timer();
     do {
       kept.again = false;
-      await attendOnce(kept);
+      kept.busy = attendOnce(kept);
+      await kept.busy;
     } while (kept.again && !kept.over);
-    kept.busy = false;
+    kept.busy = undefined;
     if (kept.over) return;
     const wait = kept.due ? Math.max(kept.tryAt - clock.now(), FIRST_PAUSE_MS) : LOOK_MS;
     kept.timer = clock.after(Math.min(wait, LOOK_MS), () => void attend(kept));
@@ -116,6 +122,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     const before = JSON.stringify(kept.unready);
     const wasReady = kept.unready.move === undefined;
     kept.unready = await runner.lookAtGroundwork(service, resource);
+    kept.mayBeUp = kept.unready.down !== true;
     if (kept.unready.move === undefined) {
       if (!wasReady) kept.readySince = clock.now();
       if (!kept.due) kept.pauseNext = FIRST_PAUSE_MS;
@@ -133,12 +140,29 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
 
   async function restore(kept: Kept): Promise<void> {
     const release = await slots.acquire();
+    const forbidden = deps.forbids();
+    if (forbidden !== undefined || kept.over) {
+      kept.problem = kept.mayBeUp ? '' : (forbidden ?? '');
+      return release();
+    }
+    kept.mayBeUp = true;
     const result = await runner.restore(kept.service, kept.resource);
     release();
     kept.due = !result.ok;
     kept.problem = result.ok ? '' : result.reason;
     kept.tryAt = clock.now() + (result.ok ? 0 : kept.pauseNext);
     if (!result.ok) kept.pauseNext = Math.min(2 * kept.pauseNext, LONGEST_PAUSE_MS);
+  }
+
+  async function takeDown(kept: Kept): Promise<void> {
+    end(kept);
+    await kept.busy;
+    if (!kept.mayBeUp) return;
+    const release = await slots.acquire();
+    const result = await runner.takeDown(kept.service, kept.resource);
+    release();
+    kept.mayBeUp = !result.ok;
+    kept.problem = result.ok ? '' : result.reason;
   }
 
   function end(kept: Kept): void {
@@ -190,6 +214,8 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
         else if (kept.due && kept.problem === '') void attend(kept);
       }
     },
+    mayBeUp: () => [...all.values()].some(({ mayBeUp }) => mayBeUp),
+    takeDown: async () => void (await Promise.all([...all.values()].map(takeDown))),
     warnings: () =>
       [...all.values()]
         .filter(({ problem }) => problem !== '')

@@ -40,6 +40,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     ...{ registry: deps.registry, runner, clock },
     migrates: (service) => deps.migrates?.(service) ?? false,
     isUnmanaged: (service) => deps.isUnmanaged?.(service) ?? false,
+    forbids: () => deps.forbidsGroundwork?.(),
     changed: () => deps.groundworkChanged?.(),
   });
   const locals = new Map<string, Local>();

@@ -97,6 +97,10 @@ export interface Groundworks {
   known(type: string): readonly KnownGround[];
   /** Call it when a migration may have begun or ended: what was shared for it is put right at once. */
   check(): void;
+  /** Whether anything may be up here. */
+  mayBeUp(): boolean;
+  /** Takes all of it down for good; nothing may run on it. What fails stays up, with a warning. Never rejects. */
+  takeDown(): Promise<void>;
 }
 
 export interface KnownGround {
@@ -192,6 +196,8 @@ export interface LocalDeps {
   /** Whether the service migrates, and whether an operator sees to it, by the ledger. Never, unless given. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
+  /** Why no groundwork is brought up now. Never, unless given. */
+  readonly forbidsGroundwork?: () => string | undefined;
   /** Called when something else speaks against a service here than before: see LocalServices.groundwork. */
   readonly groundworkChanged?: () => void;
   /** Limit of services with an operation in progress; 8 by default. */

@@ -52,6 +52,7 @@ export interface ResourceRunner {
   lend(service: string, resource: ResourceConfig): Promise<OperationResult>;
   /** See Groundwork. */
   restore(service: string, resource: ResourceConfig): Promise<OperationResult>;
+  takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
   lookAtGroundwork(service: string, resource: ResourceConfig): Promise<Unready>;
   /** Prepares this node as the target of a migration. Fails for a type that can't migrate. */
   prepare(resource: ResourceConfig, work: Work): Promise<OperationResult>;
@@ -204,6 +205,10 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     restore: (service, resource) => {
       const groundwork = deps.registry.find(resource.type)?.groundwork;
       return unmarked(service, resource, RESTORE_MS, (asked) => groundwork?.restore(asked));
+    },
+    takeDown: (service, resource) => {
+      const groundwork = deps.registry.find(resource.type)?.groundwork;
+      return unmarked(service, resource, RESTORE_MS, (asked) => groundwork?.takeDown(asked));
     },
     lookAtGroundwork: async (service, resource) => {
       const asked = operation(service, resource, LOOK_MS, never);

@@ -31,7 +31,7 @@ describe('a node feeds its watchdog', () => {
   it('says why not', () => {
     expect(judgeFeeding({ ...WELL, supportedAt: 80_000 })).toEqual({
       feed: false,
-      why: 'no majority of the nodes has heard this one for 20 s, and services may run here',
+      why: 'no majority of the nodes has heard this one for 20 s, and services or their disks may be up here',
     });
   });
 });
