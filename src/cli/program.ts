@@ -160,7 +160,7 @@ function build(): Command {
   subcommand(
     program,
     'confirm-down <node>',
-    'confirm that a lost node is powered off, when fencing it cannot succeed',
+    'confirm that a node is powered off, when no fence device can tell',
   )
     .option('-y, --yes', "don't ask")
     .option(

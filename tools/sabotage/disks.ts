@@ -57,6 +57,20 @@ export const DISKS: readonly Sabotage[] = [
     nodes: 2,
   },
   {
+    name: 'old-fence-passes-for-news',
+    what: 'A fence that a node learns of after the loss of its ledger counts as one that came after DRBD asked.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/drbd/call.ts',
+        find: 'agreement.activeView !== undefined && agreement.knowsPast;',
+        replace: 'true;',
+      },
+    ],
+    seeds: 0,
+    scenario: 'fence-from-before-a-lost-ledger',
+  },
+  {
     name: 'told-off-for-ever',
     what: 'What was told to the handler in advance is never taken back.',
     rules: ['S6'],
