@@ -4,6 +4,7 @@ import type { Wait } from '#src/cluster/api/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
@@ -24,8 +25,7 @@ export interface DepartureDeps {
   readonly lockspaces: () => Pick<NodeLockspaces, 'here' | 'has'>;
   /** Why this node is not to leave after all, as long as it has not. */
   readonly recalled?: () => string | undefined;
-  /** Called when this node has left: nothing runs here any more. */
-  readonly gone?: () => Promise<void> | undefined;
+  readonly quorum: Pick<QuorumController, 'letGo' | 'watchdog'>;
   /** Resolves at the next change of the ledger, or a keepalive later. */
   readonly nextChange: () => Promise<void>;
   readonly clock: Clock;
@@ -210,8 +210,9 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const stays = deps.membership().agreement.view === undefined ? await stopAll() : await leaveView();
     if (stays !== undefined && !(await tooLate())) return stays;
     leaving = true;
-    deps.membership().announce('left');
-    await deps.gone?.();
+    // The peer's DRBD takes this word for a proof that the devices here are down.
+    if (await deps.quorum.letGo()) deps.membership().announce('left');
+    await deps.quorum.watchdog?.left();
     return undefined;
   }
 

@@ -253,7 +253,12 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   const lifeSign = createLifeSign({
     ...{ files: ports.files, path: `${deps.runFolder}/alive`, boot: deps.boot, clock },
-    mayAct: () => config().quorum.twoNode && epoch() !== undefined && deps.quorate(),
+    mayAct() {
+      // With a witness only a watchdog makes the next daemon hurry.
+      const { quorum, watchdog } = config();
+      const isRead = quorum.twoNode || (quorum.witness !== undefined && watchdog !== undefined);
+      return isRead && epoch() !== undefined && deps.quorate();
+    },
     silence: () => silenceOf(config().heartbeat),
   });
 

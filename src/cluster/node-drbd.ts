@@ -8,6 +8,7 @@ import {
 } from '#src/cluster/drbd/controller.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
+import { keepsPower } from '#src/config/fencing/storage-agents.ts';
 import { readsOn } from '#src/fencing/agents/power-reading.ts';
 import { readPower } from '#src/fencing/power-look.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -42,7 +43,8 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     suspect: (id) => parts.watches().suspect(id),
     powerOff: async (target, cancel) => {
       const doubted = doubtedDevices(parts.config().nodes, parts.membership().agreement.ledger, target);
-      const power = await readPower({ ...ports, log, catalog }, target, cancel, doubted);
+      const switched = { ...target, fence: target.fence.filter((method) => !keepsPower(method)) };
+      const power = await readPower({ ...ports, log, catalog }, switched, cancel, doubted);
       return power.is === 'off' ? power.proof : undefined;
     },
     hasPower: async (target) => (await readsOn({ ...ports, log }, target, READ_WITHIN_MS)) !== undefined,

@@ -2,8 +2,11 @@
 
 import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalEvent, LocalServices } from '#src/resources/node/local-types.ts';
 import { withoutOthersInstances } from '#src/resources/node/own-instances.ts';
@@ -14,11 +17,11 @@ export function createNodeServices(
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
   services: () => readonly ServiceConfig[],
   reported: (event: LocalEvent) => void,
-  about: Required<
-    Pick<
-      LocalDeps,
-      'mayMend' | 'migrates' | 'isUnmanaged' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'
-    >
+  {
+    ledger,
+    ...about
+  }: { readonly ledger: () => Ledger } & Required<
+    Pick<LocalDeps, 'mayMend' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'>
   >,
 ): LocalServices {
   const local = createLocalServices({
@@ -35,6 +38,8 @@ export function createNodeServices(
     bootId: incarnation.boot,
     maxParallel: () => configManager.localConfig.config.maxParallel,
     reported,
+    migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
+    isUnmanaged: (service) => isUnmanaged(ledger(), service),
     ...about,
   });
   return withoutOthersInstances(local, (id) => {

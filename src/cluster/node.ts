@@ -23,8 +23,6 @@ import { createFenceTimes, type FenceTimes } from '#src/cluster/fencing/fence-ti
 import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager, type GuestManager } from '#src/cluster/guests/manager.ts';
-import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import {
   createQuorumController,
   type QuorumController,
@@ -122,9 +120,7 @@ export class Node implements ClusterControl {
       (event) => this.#localEvent(event),
       {
         mayMend: (service) => this.#orderExecutor.mayMend(service),
-        migrates: (service) =>
-          serviceEntry(this.#membership.agreement.ledger, service)?.state === 'migrating',
-        isUnmanaged: (service) => isUnmanaged(this.#membership.agreement.ledger, service),
+        ledger: () => this.#membership.agreement.ledger,
         forbidsGroundwork: () => this.#quorum.forbidsGroundwork(),
         groundworkChanged: () => this.#watches.readinessChanged(),
         needsReset: (why) => this.#restrict.reboots.needsReset(why),
@@ -242,9 +238,9 @@ export class Node implements ClusterControl {
     });
     this.report = createReportDesk({ ...parts, node: deps, rpc: () => this.#rpc });
     this.#forwarded = createForwardedCommands(clock);
-    const gone = this.#quorum.left;
     const recalled = (): string | undefined => this.#restrict.reboots.recalled();
-    this.#departure = createDeparture({ ...parts, self: self.id, local: this.#local, recalled, gone });
+    const leaver = { self: self.id, local: this.#local, quorum: this.#quorum, recalled };
+    this.#departure = createDeparture({ ...parts, ...leaver });
     const { catalog, dmiFolder, runFolder, events } = deps;
     this.#watches = createWatches({
       ...{ ...parts, self: self.id, boot: incarnation.boot, rpc: () => this.#rpc },

@@ -1,10 +1,11 @@
 /**
  * Storage that several nodes use at once asks something of the whole file: a cluster's name that fits into a lock table, and a fence
- * method for every node, since all others wait until a lost one is off.
+ * method for every node, since all others wait until a lost one is off. For DRBD each method has to take the power.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseFlag } from './attribute-values.ts';
+import { keepsPower } from './fencing/storage-agents.ts';
 import type { ClusterConfig, ResourceConfig } from './model.ts';
 import type { Problems } from './problems.ts';
 
@@ -32,6 +33,7 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
       `such as name="${near}": letters, digits, - and _, at most ${LONGEST}`,
     );
   }
+  checkDrbdFences({ cluster, config, agents, report }, all);
   const shared = locked ?? all.find(isSharedDrbd);
   // Without allow_none such a node is an error anyway.
   const bare = fencing.allowNone && nodes.length > 1 && nodes.find(({ fence }) => fence.length === 0);
@@ -42,6 +44,25 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
     `<fence_daemon>: allow_none is not for shared storage: when node "${bare.name}" is lost, ${words(shared)} stands still on all nodes`,
     'add <fence><method ...> to each node that has none',
   );
+}
+
+/** DRBD is told that a fenced peer is off: one that only lost its SAN keeps a copy that it takes for up to date. */
+function checkDrbdFences(
+  { cluster, config, report }: SharedStorageInput,
+  all: readonly ResourceConfig[],
+): void {
+  const drbd = all.find(({ type }) => type === 'drbd');
+  if (drbd === undefined) return;
+  const listed = cluster.children.flatMap(({ name, children }) => (name === 'clusternodes' ? children : []));
+  for (const { name, fence } of config.nodes) {
+    const method = fence.find(keepsPower);
+    if (method === undefined) continue;
+    report(
+      listed.find(({ attributes }) => attributes.get('name')?.value === name) ?? cluster,
+      `node "${name}": method "${method.name}" leaves it running, and its copy of ${words(drbd)} could be used later with old data`,
+      'add a device that switches the node off to that method, or remove the method',
+    );
+  }
 }
 
 function withInner(resource: ResourceConfig): readonly ResourceConfig[] {

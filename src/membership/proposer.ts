@@ -184,6 +184,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       quorate: judgeQuorum(votes, here, promised).quorate,
       startupFencing: config.startupFencing,
       resumes: goesOn ? { ...config, refusing: refusing(now) } : undefined,
+      wasWitnessed: votes.witness !== undefined && deps.resumes() && !left && unread.length === 0,
     });
   }
 

@@ -35,6 +35,8 @@ export interface StartUpInput {
   readonly startupFencing: boolean;
   /** This daemon takes the place of another, which could have gone on without the missing a moment ago. */
   readonly resumes?: Resumed | undefined;
+  /** This daemon takes the place of another, which had the witness's vote a moment ago. */
+  readonly wasWitnessed?: boolean;
 }
 
 export interface Resumed {
@@ -63,7 +65,10 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   // A node that is heard gets twice the time: it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
   const resumed = arriving || input.quorate === false ? undefined : input.resumes;
-  const patience = resumed ? patienceOf(resumed, missing) : (arriving ? 2 : 1) * input.initdead;
+  // Nobody is about to come who was gone a moment ago, and the watchdog is not fed before the witness has been asked.
+  const wasAlone = !arriving && input.wasWitnessed === true && missing.every((id) => wasGone(input, id));
+  const initdead = wasAlone ? 0 : (arriving ? 2 : 1) * input.initdead;
+  const patience = resumed ? patienceOf(resumed, missing) : initdead;
   const then = withoutMissing(input, missing, resumed !== undefined);
   return input.waited < patience
     ? { kind: 'wait-initdead', missing, patience, alone: then.kind === 'form' }
@@ -90,6 +95,11 @@ function withoutMissing(
 
 function patienceOf({ deadtime, restartHold, refusing }: Resumed, missing: readonly NodeId[]): Millis {
   return missing.some((id) => refusing.includes(id)) ? Math.max(deadtime, restartHold) : deadtime;
+}
+
+function wasGone({ ledger, known }: StartUpInput, missing: NodeId): boolean {
+  const { standing } = nodeRecord(ledger, missing);
+  return (standing === 'left' || standing === 'fenced') && !known.some(({ id }) => id === missing);
 }
 
 /** Whether the missing node is stored as fenced, nothing was promised with it since, and it has not come back. */

@@ -37,8 +37,18 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice): Readon
 function setup(world: DrbdWorld, node: number, run: Run): void {
   const [command = '', ...args] = run.command.args;
   if (command === 'show') run.exit(0, CONFIGURED);
+  else if (command === 'down') down(world, node, run);
   else if (args.includes('--json')) run.exit(20, '', 'USAGE: drbdsetup status');
   else run.exit(0, world.devices.flatMap((device) => statusText(world, device, node)).join('\n'));
+}
+
+function down(world: DrbdWorld, node: number, run: Run): void {
+  const device = world.devices.find(({ name }) => name === run.command.args[1]);
+  const isUp = device !== undefined && world.side(device, node).up;
+  const isHeld = isUp && world.isUsed(device, node);
+  if (isUp && !isHeld) world.down(device, node);
+  run.exit(isHeld ? REFUSED : 0, '', isHeld ? HELD.words : '');
+  world.changed();
 }
 
 interface Refusal {
@@ -72,15 +82,11 @@ async function admin(
     case 'primary':
       return promote(world, node, device);
     case 'secondary':
-      if (world.isUsed(device, node)) return refused('(-12) Device is held open by someone');
+      if (world.isUsed(device, node)) return HELD;
       mine.role = 'Secondary';
       return undefined;
-    case 'down':
-      if (world.isUsed(device, node)) return refused('(-12) Device is held open by someone');
-      if (mine.up) world.down(device, node);
-      return undefined;
     case 'resume-io':
-      if (mine.frozen) world.goOn(device, node);
+      if (mine.frozen) world.resume(device, node);
       return undefined;
     default:
       return { code: 1, words: 'unknown command' };
@@ -113,6 +119,7 @@ function refused(words: string): Refusal {
   return { code: REFUSED, words: `0: State change failed: ${words}` };
 }
 
+const HELD = refused('(-12) Device is held open by someone');
 const BOTH =
   'r0: Failure: (164) Can not clear allow_two_primaries while\nthere a both nodes primary in the cluster';
 

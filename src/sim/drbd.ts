@@ -79,6 +79,8 @@ export interface DrbdWorld {
   isUsed(device: Device, node: number): boolean;
   /** The node goes on without its peer, whose copy is outdated from now on. */
   goOn(device: Device, node: number): void;
+  /** The same, as it was told that its peer is off: that is checked. */
+  resume(device: Device, node: number): void;
   /** The node takes its side down, and tells a peer that it reaches. */
   down(device: Device, node: number): void;
   /** Whether all disks of the service can be written on the node. */
@@ -316,6 +318,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => goOn(device, side(device, node)),
+    resume(device, node) {
+      judge(device, node, host(3 - node));
+      goOn(device, side(device, node));
+    },
     down(device, node) {
       const peer = side(device, 3 - node);
       const isTold = device.connected && !device.broken && peer.up && parts.reaches();

@@ -78,3 +78,26 @@ test('a file in force stays in force', () => {
   const lines = said(GFS2, { ...NONE, name: 'a.b' }, false);
   expect(lines.map((line) => line.split(' ')[1])).toEqual(['warning:', 'warning:']);
 });
+
+test.each<[string, string, string, readonly string[]]>([
+  [
+    'is refused beside DRBD',
+    '<device name="san"/>',
+    '<drbd name="r0" resource="r0"/>',
+    [
+      'f:4:1: error: node "n2": method "m" leaves it running, and its copy of drbd "r0" could be used later with old data (add a device that switches the node off to that method, or remove the method)',
+    ],
+  ],
+  [
+    'is taken with a power switch',
+    '<device name="san"/><device name="pdu" port="2"/>',
+    '<drbd name="r0" resource="r0"/>',
+    [],
+  ],
+  ['is taken without DRBD', '<device name="san"/>', GFS2, []],
+])('a method that cuts a node off its SAN %s', (_, devices, inside, lines) => {
+  const daemon =
+    '<fencedevices><fencedevice name="san" agent="fence_scsi"/><fencedevice name="pdu" agent="fence_apc" ip="10.0.1.1"/></fencedevices>';
+  const others = [`<fence><method name="m">${devices}</method></fence>`, FENCE];
+  expect(said(inside, { others, daemon }).filter((line) => line.includes(' error: '))).toEqual(lines);
+});

@@ -51,12 +51,12 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/controller.ts',
-        find: '(guardsGroundwork() && deps.local.groundwork.mayBeUp())',
+        find: '(guardsDisks() && deps.local.groundwork.mayBeUp())',
         replace: 'false',
       },
     ],
     seeds: 0,
-    scenario: 'watchdog-resets-an-idle-secondary',
+    scenario: 'watchdog-guards-an-idle-secondary',
   },
   {
     name: 'silence-of-the-coordinator-alone',

@@ -62,8 +62,12 @@ export function createDrbd(
     return parse(outcome.stdout) ?? { problem: `what ${words(command)} prints is not understood` };
   }
 
-  async function act(args: readonly string[], timeout = ACT_LIMIT): Promise<string | undefined> {
-    const command = { file: 'drbdadm', args, env, timeout };
+  async function act(
+    args: readonly string[],
+    timeout = ACT_LIMIT,
+    file = 'drbdadm',
+  ): Promise<string | undefined> {
+    const command = { file, args, env, timeout };
     const outcome = await commands.run(command, cancel);
     return outcome.kind === 'exited' && outcome.code === 0 ? undefined : whyNot(command, outcome);
   }
@@ -91,7 +95,8 @@ export function createDrbd(
     },
     resumeIo: (resource) => act(['resume-io', resource]),
     adjust: (resource) => act(['adjust', resource], ADJUST_LIMIT),
-    down: (resource) => act(['down', resource]),
+    // Not by drbdadm, which refuses everything while one of its files has an error.
+    down: (resource) => act(['down', resource], ACT_LIMIT, 'drbdsetup'),
     promote: (resource, timeout) => act(['primary', resource], timeout),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>

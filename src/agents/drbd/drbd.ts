@@ -8,7 +8,7 @@ import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unr
 import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
 import { faultOf, unready } from './condition.ts';
-import { demote, promote, resourceOf, share, toolsFor } from './role.ts';
+import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
 const TIMING: AgentTiming = {
@@ -73,6 +73,16 @@ export function createDrbdAgent(): Agent {
       : { status: 'degraded', ...fault, reason: `DRBD ${name}: ${fault.reason}` };
   }
 
+  async function restore(operation: Operation): Promise<OperationResult> {
+    const name = resourceOf(operation);
+    const tools = toolsFor(operation);
+    const reason = await tools.adjust(name);
+    // Of three hosts, mostly two have the resource.
+    return reason === undefined || NOT_HERE.test(reason)
+      ? { ok: true }
+      : { ok: false, reason, timedOut: false };
+  }
+
   async function look(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
     const found = await watching(operation).look(name);
@@ -99,19 +109,8 @@ export function createDrbdAgent(): Agent {
     monitor,
     watch: (operation, changed) => watching(operation).listen(changed),
     share,
-    groundwork: {
-      look,
-      restore: async (operation) => resultOf(await toolsFor(operation).adjust(resourceOf(operation))),
-      takeDown: async (operation) => resultOf(await toolsFor(operation).down(resourceOf(operation))),
-    },
+    groundwork: { restore, look, takeDown },
   };
-}
-
-/** Result of bringing a resource up or down. Of three hosts, mostly two have it. */
-function resultOf(reason: string | undefined): OperationResult {
-  return reason === undefined || NOT_HERE.test(reason)
-    ? { ok: true }
-    : { ok: false, reason, timedOut: false };
 }
 
 const NOT_HERE = /not defined in your config/;

@@ -135,6 +135,22 @@ export async function demote(operation: Operation): Promise<OperationResult> {
   }
 }
 
+/** Takes the device down. Success is what the kernel shows afterwards. */
+export async function takeDown(operation: Operation): Promise<OperationResult> {
+  const name = resourceOf(operation);
+  const tools = toolsFor(operation);
+  const { clock } = operation.ports;
+  const began = clock.now();
+  for (;;) {
+    const why = await tools.down(name);
+    const found = await lookAt(tools, name);
+    if (found === undefined || ('problem' in found && found.missing === true)) return { ok: true };
+    if (clock.now() - began >= HELD_MS)
+      return { ok: false, reason: why ?? `DRBD ${name} is still up`, timedOut: false };
+    await pause(clock, TRY_AGAIN_MS, operation.cancel);
+  }
+}
+
 /**
  * Whether picketd has told the handler in advance that the peer is off: then nobody has to wait for it. Its word begins
  * with the uptime until which it holds, as a daemon that was killed leaves it, and `picket test` asks no daemon.

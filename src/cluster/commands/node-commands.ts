@@ -205,7 +205,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
     const recorded = nodeRecord(ledgerInForce(deps.membership().agreement), node.id);
-    if (recorded.standing === 'fenced') return recordedAsDown(node, recorded.why);
+    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded))
+      return recordedAsDown(node, recorded.why);
     const why = wordsOf(command);
     const inForce = coordinator.fences.confirmDown(node.id, why);
     if (inForce === undefined)
@@ -247,12 +248,15 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     { althoughPowerIsOn }: ConfirmDownCommand,
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
-    const isGone = deps.coordinator() !== undefined && mayBeConfirmed(nodeRecord(ledger, node.id));
+    const record = nodeRecord(ledger, node.id);
+    const isGone = deps.coordinator() !== undefined && mayBeConfirmed(record);
+    // Only the hosts of lost nodes are pinged all along.
+    const isUnwatched = isGone && record.standing !== 'lost';
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
     const [device, address] = await Promise.all([
       readsOn(deps.ports, node, READ_WITHIN_MS),
       // One that was silent until now is not asked: that would take a second more.
-      deps.hosts().answering().has(node.id) ? deps.hosts().ask(node.id) : undefined,
+      isUnwatched || deps.hosts().answering().has(node.id) ? deps.hosts().ask(node.id) : undefined,
     ]);
     if (device === undefined && address === undefined) return undefined;
     const sign =

@@ -120,6 +120,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const factsDeps = {
     ...{ ...deps, told: notes.told, isChosen: choice.isChosen },
     fencedAt: deps.fenceTimes.of,
+    isConfigured: (resource: string) => known().some(({ name }) => name === resource),
     connectedSince,
   };
 
@@ -139,8 +140,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     const recorded = (): NodeRecord => nodeRecord(ledgerInForce(membership().agreement), node.id);
     if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
     // It may have come while its power was read, and even be gone again.
-    const { standing, why } = recorded();
-    return standing === 'fenced' && heardAs(membership().peer(node.id)) === undefined ? why : undefined;
+    const { standing, why, byTime } = recorded();
+    // Time does not tell a dead host from one that has left with newer data.
+    return standing === 'fenced' && byTime !== true && heardAs(membership().peer(node.id)) === undefined
+      ? why
+      : undefined;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Gathers the facts for decision.ts when DRBD has lost a peer: from the kernel, the ledger, and the peer's power. */
 
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
 import type { Clock, DrbdResource, Millis } from '#src/host/ports.ts';
@@ -21,6 +22,8 @@ export interface DrbdFactsDeps {
   readonly clock: Clock;
   /** When the resource's last connection was made, monotonic ms; undefined when this daemon has seen none. */
   readonly connectedSince: (resource: string) => Millis | undefined;
+  /** Whether cluster.xml has the resource: only then does a peer's watchdog guard it. */
+  readonly isConfigured: (resource: string) => boolean;
   /** See FenceTimes.of. */
   readonly fencedAt: (node: NodeId) => Millis | undefined;
   /** See UseData.isChosen. */
@@ -97,14 +100,18 @@ export function drbdFacts(
  * as DRBD may notice later than the cluster, but only once for a resource: DRBD does not ask again about a peer that it
  * was told is off, unless it has been connected since. And not when the node was heard after the fence, or the lost
  * connection was made after it: then the node has booted since, and maybe only its daemon does not run.
+ *
+ * Time proves it only of a node that guards its disks by its watchdog. Such a node's word that it has left does, too.
  */
 export function drbdProof(
-  deps: Pick<DrbdFactsDeps, 'membership' | 'told' | 'connectedSince' | 'fencedAt' | 'config'>,
+  deps: Omit<DrbdFactsDeps, 'quorum' | 'isChosen'>,
   { note, peer, before, proof }: Pick<DrbdCallFacts, 'note' | 'peer' | 'before' | 'proof'>,
 ): DrbdProof | undefined {
   const membership = deps.membership();
   const ledger = ledgerInForce(membership.agreement);
-  const { standing, incarnation, since, why } = nodeRecord(ledger, peer.id);
+  const { standing, incarnation, since, why, byTime } = nodeRecord(ledger, peer.id);
+  const isGuarded = deps.isConfigured(note.resource) && guardsDisks(ledger, peer.id);
+  const timeCounts = isGuarded || !deps.isConfigured(note.resource);
   const isFenced = standing === 'fenced';
   const seen = membership.peer(peer.id);
   // A node that was shot counts as heard for a deadtime. One whose device lies goes on sending.
@@ -115,12 +122,21 @@ export function drbdProof(
   // The id is the same, whether the proof comes from the fence's record or from the node's.
   const id = `${incarnation?.boot ?? ''}/${incarnation?.count ?? 0}/${since}`;
   const last = fenceRecords(ledger).findLast(({ record }) => record.node === peer.id);
-  if (last?.record.state === 'fenced' && !(before?.id === last.id && before.fenced)) {
+  const isNew = last?.record.state === 'fenced' && !(before?.id === last.id && before.fenced);
+  if (isNew && (timeCounts || last.record.method !== 'self')) {
     const words = `fenced with ${last.record.method}: ${last.record.evidence}`;
     return { id: isFenced ? id : `fence ${last.id}`, words };
   }
-  if (!isFenced || heard !== undefined) return undefined;
-  if ((deps.fencedAt(peer.id) ?? 0) < (deps.connectedSince(note.resource) ?? 0)) return undefined;
+  const hasLeft =
+    isGuarded &&
+    standing === 'left' &&
+    seen?.heartbeat?.state === 'left' &&
+    sameIncarnation(seen.incarnation, incarnation);
+  const isOff = isFenced && (timeCounts || byTime !== true);
+  if (!(isOff || hasLeft) || heard !== undefined) return undefined;
+  const at = isOff ? (deps.fencedAt(peer.id) ?? 0) : deps.clock.now() - (seen?.silentFor ?? Infinity);
+  if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;
   const told = deps.told(proofKey(note.resource, peer.id));
-  return proof === id || told !== id ? { id, words: why } : undefined;
+  const words = hasLeft ? 'gone: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
+  return proof === id || told !== id ? { id, words } : undefined;
 }

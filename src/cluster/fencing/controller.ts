@@ -105,9 +105,9 @@ interface Run {
   orderedAt?: Millis | undefined;
 }
 
-/** Whether an operator can say that the node is off. Of one that left only DRBD has to know, if its power can't be read. */
-export function mayBeConfirmed({ standing }: NodeRecord): boolean {
-  return standing === 'lost' || standing === 'left';
+/** Whether an operator can say that the node is off. Of one that left, or counts as fenced by time, only DRBD has to know. */
+export function mayBeConfirmed({ standing, byTime }: NodeRecord): boolean {
+  return standing === 'lost' || standing === 'left' || (standing === 'fenced' && byTime === true);
 }
 
 export function createFenceController(deps: FenceControllerDeps): FenceController {

@@ -18,6 +18,8 @@ export interface WatchdogTerms {
   readonly timeout: Millis;
   /** A node that owns anything feeds it only with a majority: see watchdog-policy.ts. */
   readonly strict: boolean;
+  /** The DRBD devices of its cluster.xml are up only under that rule, and it takes them down before it says that it has left. */
+  readonly guardsDisks?: true;
 }
 
 const WATCHDOG = 'watchdog:';
@@ -33,7 +35,7 @@ export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | und
 /** Terms as a member reported or stored them; undefined when the value is none. */
 export function readTerms(value: unknown): WatchdogTerms | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { boot, armed, patience, timeout, strict } = value as Partial<WatchdogTerms>;
+  const { boot, armed, patience, timeout, strict, guardsDisks } = value as Partial<WatchdogTerms>;
   const numbers = [patience, timeout].every((one) => typeof one === 'number' && one >= 0);
   if (typeof boot !== 'string' || !numbers) return undefined;
   return {
@@ -42,6 +44,7 @@ export function readTerms(value: unknown): WatchdogTerms | undefined {
     patience: patience ?? 0,
     timeout: timeout ?? 0,
     strict: strict === true,
+    ...(guardsDisks === true && { guardsDisks }),
   };
 }
 
@@ -67,10 +70,12 @@ export function fencesItself(nodes: ClusterConfig['nodes'], node: NodeId): boole
 export function configuredTerms(
   { heartbeat, quorum, nodes }: ClusterConfig,
   self: NodeId,
-): Pick<WatchdogTerms, 'patience' | 'strict'> {
+): Pick<WatchdogTerms, 'patience' | 'strict' | 'guardsDisks'> {
+  const isCounted = fencesItself(nodes, self);
   return {
     patience: heartbeat.deadtime + quorum.noQuorumGrace,
-    strict: fencesItself(nodes, self) || quorum.noQuorumPolicy !== 'freeze',
+    strict: isCounted || quorum.noQuorumPolicy !== 'freeze',
+    ...(isCounted && { guardsDisks: true }),
   };
 }
 
@@ -95,4 +100,10 @@ export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefin
   const terms = watchdogTerms(ledger, node);
   const { boot } = nodeRecord(ledger, node).incarnation ?? {};
   return terms?.armed === true && terms.strict && terms.boot === boot ? terms : undefined;
+}
+
+/** Whether the node, in the boot that was a member last, has said that its DRBD devices outlast neither its watchdog nor its leave. */
+export function guardsDisks(ledger: Ledger, node: NodeId): boolean {
+  const terms = watchdogTerms(ledger, node);
+  return terms?.guardsDisks === true && terms.boot === nodeRecord(ledger, node).incarnation?.boot;
 }

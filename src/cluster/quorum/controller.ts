@@ -9,7 +9,6 @@ import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
@@ -88,8 +87,8 @@ export interface QuorumController {
   forbidsStart(): string | undefined;
   /** Why no replicated device is brought up here now. */
   forbidsGroundwork(): string | undefined;
-  /** Call it when this node has left: ends its watchdog, and first what must not be up without that. */
-  left(): Promise<void>;
+  /** Takes down what must not be up without the watchdog, as this node leaves. False when something has stayed. */
+  letGo(): Promise<boolean>;
   /** This node's watchdog; undefined where the host gives no access to one. */
   readonly watchdog: WatchdogController | undefined;
   useKeys(keys: ClusterKeys): void;
@@ -117,6 +116,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const { config, membership, ports, log, emit } = deps;
   const { clock, commands } = ports;
   let formed: QuorumVerdict = { quorate: false, reason: 'no view' };
+  let hasLeft = false;
   let recheck: Cancel = () => {};
   const watch = createQuorumWatch({ ...deps, changed });
   const ping = createPingWatch({ config, commands, clock, emit });
@@ -152,11 +152,11 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           witnessed: watch.holdsVote(),
           quorate: watch.now().quorate,
         }),
-      // A file system that several nodes write is left mounted by whoever says by mistake that its service has stopped.
-      owns: () =>
-        config().services.some(({ id }) => deps.local.localState(id) !== 'stopped') ||
-        deps.lockspaces().mayHaveAny() ||
-        (guardsGroundwork() && deps.local.groundwork.mayBeUp()),
+      owns: () => runsAnything() || (guardsDisks() && deps.local.groundwork.mayBeUp()),
+      refused() {
+        const isIdle = guardsDisks() && noQuorum.forbidsStart() !== undefined && !runsAnything();
+        if (isIdle) void deps.local.groundwork.takeDown();
+      },
       joining: () => membership().state === 'joining',
       mustStop: () => noQuorum.mustEnd(),
       ledger: () => membership().agreement.ledger,
@@ -171,8 +171,18 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
    * Whether DRBD's devices are up only under the watchdog. The peer's DRBD is told that this node is off when time has run
    * out: a copy that stayed up would remain UpToDate, and be promoted later without what the peer wrote since.
    */
-  function guardsGroundwork(): boolean {
-    return fencesItself(config().nodes, deps.self.id);
+  function guardsDisks(): boolean {
+    return watchdog?.guardsDisks() === true;
+  }
+
+  function runsAnything(): boolean {
+    if (config().services.some(({ id }) => deps.local.localState(id) !== 'stopped')) return true;
+    // A file system that several nodes write is left mounted by whoever says by mistake that its service has stopped.
+    return deps.lockspaces().mayHaveAny();
+  }
+
+  function forbidsStart(): string | undefined {
+    return noQuorum.forbidsStart() ?? watchdog?.forbidsStart();
   }
 
   function agreeing(): boolean {
@@ -223,15 +233,18 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       // The witness's vote may have come, or gone, while the view was being formed.
       if (membership().agreement.isCoordinator) recheck = clock.after(1, changed);
     },
-    forbidsStart: () => noQuorum.forbidsStart() ?? watchdog?.forbidsStart(),
+    forbidsStart,
     forbidsGroundwork() {
-      if (!guardsGroundwork()) return undefined;
-      if (membership().state !== 'joining') return watchdog?.forbidsStart();
+      if (!guardsDisks()) return undefined;
+      if (hasLeft) return 'this node has left the cluster';
+      if (membership().state !== 'joining') return forbidsStart();
       return 'a node that counts as off by its watchdog brings it up when it has joined the cluster';
     },
-    async left() {
-      if (guardsGroundwork()) await deps.local.groundwork.takeDown();
-      await watchdog?.left();
+    async letGo() {
+      if (!guardsDisks()) return true;
+      hasLeft = true;
+      await deps.local.groundwork.takeDown();
+      return !deps.local.groundwork.mayBeUp();
     },
     watchdog,
     useKeys: watch.useKeys,

@@ -49,12 +49,14 @@ export interface WatchdogControllerDeps {
   readonly notes: WatchdogNotes;
   /** When this node sent the last heartbeat that a majority has echoed, see watchdog-policy.ts. */
   readonly supportedAt: () => Millis | undefined;
-  /** Whether a service runs here, or may run, or a file system is mounted that other nodes write. */
+  /** See FeedingInput. */
   readonly owns: () => boolean;
   /** Whether no view has been active since this daemon started. */
   readonly joining: () => boolean;
   /** Whether services here have to stop for want of quorum, and have not. */
   readonly mustStop: () => boolean;
+  /** Called each time that the watchdog may not be fed: what can be given up now spares the reset. */
+  readonly refused: () => void;
   readonly ledger: () => Ledger;
   /** Epoch of the active view; undefined while there is none. */
   readonly epoch: () => Epoch | undefined;
@@ -71,6 +73,8 @@ export interface WatchdogController {
   follow(): void;
   /** Whether the watchdog resets this node unless it is fed. */
   armed(): boolean;
+  /** See WatchdogTerms. */
+  guardsDisks(): boolean;
   /** Whether the watchdog is that of this node's BMC, and is fed. */
   feedsBmc(): boolean;
   /**
@@ -94,7 +98,17 @@ const OPEN_AGAIN_MS: Millis = 15_000;
 /** Feedings within one timeout, at least. */
 const FEEDINGS = 5;
 
-type Care = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict'>;
+type Care = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'>;
+type Rules = Omit<Care, 'device' | 'timeout'>;
+
+/** Within one boot no term gets longer or laxer: others may have been told the stricter ones. */
+function stricter(wanted: Rules, before: Rules | undefined): Rules {
+  return {
+    patience: Math.min(wanted.patience, before?.patience ?? Infinity),
+    strict: wanted.strict || before?.strict === true,
+    ...((wanted.guardsDisks ?? before?.guardsDisks) && { guardsDisks: true }),
+  };
+}
 
 export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
   const { clock, log, emit, notes, boot } = deps;
@@ -116,11 +130,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let inHand: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
 
-  /** Within one boot no term gets longer or laxer: others may have been told the shorter times. */
   function follow(): void {
     if (care === undefined) return;
-    const { patience, strict } = configuredTerms(deps.config(), deps.self);
-    care = { ...care, patience: Math.min(care.patience, patience), strict: care.strict || strict };
+    care = { ...care, ...stricter(configuredTerms(deps.config(), deps.self), care) };
     publisher.follow();
   }
 
@@ -179,6 +191,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       owns: owns(),
       mustStop: deps.mustStop(),
     });
+    if (!verdict.feed) deps.refused();
     if (watchdog === undefined) {
       if (!verdict.feed) why = verdict.why;
       else if (!opening && now >= openAt) inHand = open(care);
@@ -233,9 +246,16 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** Terms to publish, so that a majority knows by when this node has been reset, whoever coordinates it then. */
   function terms(): WatchdogTerms | undefined {
     if (care === undefined || state === 'released') return undefined;
-    const { patience, strict } = care;
+    const { patience, strict, guardsDisks } = care;
     const timeout = latestReset(watchdog ?? { identity: '', timeout: care.timeout });
-    return { boot, armed: watchdog !== undefined, patience, timeout, strict };
+    return {
+      boot,
+      armed: watchdog !== undefined,
+      patience,
+      timeout,
+      strict,
+      ...(guardsDisks && { guardsDisks }),
+    };
   }
 
   const publisher = createPublisher({
@@ -254,13 +274,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
       if (note === undefined && configured === undefined) return;
-      const { patience, strict } = configuredTerms(deps.config(), deps.self);
       // A watchdog that a daemon before has armed goes on, whatever the file says now: else it resets this node.
       care = {
         device: note?.device ?? configured?.device ?? '',
         timeout: note?.timeout ?? configured?.timeout ?? 0,
-        patience: Math.min(note?.patience ?? patience, patience),
-        strict: note?.strict === true || strict,
+        ...stricter(configuredTerms(deps.config(), deps.self), note),
       };
       state = 'shut';
       why = 'it was opened without a majority already, and waits for one';
@@ -270,6 +288,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     },
     follow,
     armed: () => watchdog !== undefined,
+    guardsDisks: () => care?.guardsDisks === true,
     feedsBmc: () => isBmc && state === 'fed',
     feedBeforeShot() {
       if (!isBmc) return -Infinity;
@@ -308,7 +327,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (state !== 'starving' || care === undefined) return [];
       const since = clock.wall() - (clock.now() - fedAt);
       const what = `the watchdog resets this node: ${why}`;
-      const ends = 'a majority of the nodes hears this one again, or all that runs here has stopped';
+      const ends = 'a majority of the nodes hears this one again, or all that is up here has stopped';
       return [{ what, since, until: since + care.timeout, ends }];
     },
     warnings() {

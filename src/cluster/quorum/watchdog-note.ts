@@ -9,6 +9,7 @@ export interface WatchdogNote {
   readonly timeout: Millis;
   readonly patience: Millis;
   readonly strict: boolean;
+  readonly guardsDisks?: true;
   /** Whether a majority has heard the node since the last opening: then one more is allowed without a majority. */
   readonly heard: boolean;
 }

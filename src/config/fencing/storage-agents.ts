@@ -18,6 +18,11 @@ export function leavesRunning(agent: string): boolean {
   return [...RESERVATIONS, ...SWITCHES].includes(programOf(agent));
 }
 
+/** Whether a node that is fenced by this method keeps its power. */
+export function keepsPower({ devices }: FenceMethod): boolean {
+  return devices.length > 0 && devices.every(({ agent }) => leavesRunning(agent));
+}
+
 /** Reports devices of the methods that `<unfence>` does not turn on again, each once. */
 export function reportNotGivenBack(
   node: XmlElement,

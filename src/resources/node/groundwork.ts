@@ -51,6 +51,8 @@ interface Kept {
   readySince: Millis | undefined;
   /** Whether it may be up: true until a look has found it down, and from the beginning of each `restore`. */
   mayBeUp: boolean;
+  /** Set from a `takeDown` to the next `restore`, unless it fails. Looks that began earlier would find it up. */
+  takenDown: Promise<void> | undefined;
   /** Why it could not be made ready; empty when it is. */
   problem: string;
   /** Whether it has to be put right. */
@@ -83,6 +85,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
       unready: UNKNOWN,
       readySince: undefined,
       mayBeUp: true,
+      takenDown: undefined,
       problem: '',
       due: true,
       tryAt: 0,
@@ -122,7 +125,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     const before = JSON.stringify(kept.unready);
     const wasReady = kept.unready.move === undefined;
     kept.unready = await runner.lookAtGroundwork(service, resource);
-    kept.mayBeUp = kept.unready.down !== true;
+    if (kept.takenDown === undefined) kept.mayBeUp = kept.unready.down !== true;
     if (kept.unready.move === undefined) {
       if (!wasReady) kept.readySince = clock.now();
       if (!kept.due) kept.pauseNext = FIRST_PAUSE_MS;
@@ -139,12 +142,14 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
   }
 
   async function restore(kept: Kept): Promise<void> {
+    if (kept.takenDown !== undefined && deps.forbids() === undefined) await kept.takenDown;
     const release = await slots.acquire();
     const forbidden = deps.forbids();
-    if (forbidden !== undefined || kept.over) {
+    if (forbidden !== undefined) {
       kept.problem = kept.mayBeUp ? '' : (forbidden ?? '');
       return release();
     }
+    kept.takenDown = undefined;
     kept.mayBeUp = true;
     const result = await runner.restore(kept.service, kept.resource);
     release();
@@ -155,7 +160,6 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
   }
 
   async function takeDown(kept: Kept): Promise<void> {
-    end(kept);
     await kept.busy;
     if (!kept.mayBeUp) return;
     const release = await slots.acquire();
@@ -163,6 +167,9 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     release();
     kept.mayBeUp = !result.ok;
     kept.problem = result.ok ? '' : result.reason;
+    if (!result.ok) kept.takenDown = undefined;
+    kept.due = true;
+    kept.tryAt = 0;
   }
 
   function end(kept: Kept): void {
@@ -215,7 +222,13 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
       }
     },
     mayBeUp: () => [...all.values()].some(({ mayBeUp }) => mayBeUp),
-    takeDown: async () => void (await Promise.all([...all.values()].map(takeDown))),
+    async takeDown() {
+      const going = [...all.values()].map(async (kept) => {
+        kept.takenDown ??= takeDown(kept);
+        await kept.takenDown;
+      });
+      await Promise.all(going);
+    },
     warnings: () =>
       [...all.values()]
         .filter(({ problem }) => problem !== '')

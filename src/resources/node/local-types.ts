@@ -99,7 +99,7 @@ export interface Groundworks {
   check(): void;
   /** Whether anything may be up here. */
   mayBeUp(): boolean;
-  /** Takes all of it down for good; nothing may run on it. What fails stays up, with a warning. Never rejects. */
+  /** Takes all of it down while `forbidsGroundwork` holds and nothing runs on it. What fails stays up. Never rejects. */
   takeDown(): Promise<void>;
 }
 

@@ -5,6 +5,7 @@ import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Incarnation, NodeRecord } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { handClock } from '#test/host/hand-clock.ts';
 import { incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
 
 interface Case {
@@ -16,6 +17,11 @@ interface Case {
   readonly own?: string;
   readonly fence?: 'fenced' | 'running';
   readonly connectedSince?: number;
+  /** Whether the node counts as fenced by time, has said that it guards its disks, and that it has left. */
+  readonly byTime?: boolean;
+  readonly guards?: boolean;
+  readonly saidLeft?: boolean;
+  readonly isConfigured?: boolean;
 }
 
 const OLD = incarnation(2);
@@ -31,13 +37,20 @@ function proof({
   own,
   fence = 'fenced',
   connectedSince,
+  byTime = false,
+  guards = false,
+  saidLeft = false,
+  isConfigured = true,
 }: Case): string | undefined {
   const how = { asked: false, lookFirst: false };
   const ledger = ledgerOf(
-    record('node:2', nodeEntry(standing, OLD)),
-    record(fenceKey('7-2'), { ...newFence(2, 1, how, 0), state: fence, method: 'ipmi' }),
+    record('node:2', { ...nodeEntry(standing, OLD), ...(byTime && { byTime }) }),
+    record('watchdog:2', { boot: OLD.boot, armed: true, patience: 1, timeout: 1, guardsDisks: guards }),
+    record(fenceKey('7-2'), { ...newFence(2, 1, how, 0), state: fence, method: byTime ? 'self' : 'ipmi' }),
   );
-  const peers = { silentFor: 0, state: heard === undefined ? 'dead' : 'up', incarnation: heard };
+  const peers = saidLeft
+    ? { silentFor: 0, state: 'left', incarnation: OLD, heartbeat: { state: 'left' } }
+    : { silentFor: 0, state: heard === undefined ? 'dead' : 'up', incarnation: heard };
   const membership = { agreement: { ledger, ledgerBeforeDoubt: undefined }, peer: () => peers };
   const peer = clusterConfig({ nodes: 2, services: [] }).nodes[1];
   if (peer === undefined) throw new Error('there is no node 2');
@@ -47,12 +60,15 @@ function proof({
     told: () => told,
     connectedSince: () => connectedSince,
     fencedAt: () => 0,
+    isConfigured: () => isConfigured,
+    clock: handClock(),
     config: () => clusterConfig({ nodes: 2, services: [] }),
   };
   return drbdProof(deps, { note, peer, before, proof: own })?.id;
 }
 
 const EARLIER: LastFence = { id: '7-2', fenced: true };
+const LEFT: Case = { before: EARLIER, standing: 'left', guards: true };
 
 test.each([
   ['it came after DRBD asked', {}, ID],
@@ -72,6 +88,22 @@ test.each([
   ['the very one that is recorded as off is heard', { heard: OLD }, undefined],
   ['it has not succeeded yet', { standing: 'lost', fence: 'running' }, undefined],
   ['the node left, and was fenced long ago', { before: EARLIER, standing: 'left' }, undefined],
+  ['time has run out for a node that guards its disks', { byTime: true, guards: true }, ID],
+  ['time has run out for one that never said so', { byTime: true }, undefined],
+  ['time has run out, and cluster.xml does not have the resource', { byTime: true, isConfigured: false }, ID],
+  ['a node that guards its disks says that it has left', { ...LEFT, saidLeft: true }, ID],
+  ['it has left, and not said so', LEFT, undefined],
+  [
+    'it has left, and DRBD has been connected since',
+    { ...LEFT, saidLeft: true, connectedSince: 1e9 },
+    undefined,
+  ],
+  ['it has left, and does not guard its disks', { ...LEFT, saidLeft: true, guards: false }, undefined],
+  [
+    'it has left, and does not know the resource',
+    { ...LEFT, saidLeft: true, isConfigured: false },
+    undefined,
+  ],
 ] satisfies readonly (readonly [string, Case, string | undefined])[])('%s', (_what, given, expected) => {
   expect(proof(given)).toBe(expected);
 });

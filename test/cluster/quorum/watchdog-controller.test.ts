@@ -21,6 +21,7 @@ function controllerWith(
     owns: () => false,
     joining: () => false,
     mustStop: () => false,
+    refused: () => {},
     ledger: () => new Map(),
     epoch: () => undefined,
     tell: async () => true,
