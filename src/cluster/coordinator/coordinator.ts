@@ -30,6 +30,7 @@ import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
+import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceJob, FenceProgress, FenceRequest, FenceWish } from '#src/fencing/fence-types.ts';
@@ -200,6 +201,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       again();
       again = lookWhenSilent();
     },
+    powerOnAfter: () => headStartOf(config().services.map(({ id }) => services.entry(id))),
     changed: deps.changed,
   });
 

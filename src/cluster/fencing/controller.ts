@@ -21,7 +21,7 @@ import type {
   FenceWish,
 } from '#src/fencing/fence-types.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
@@ -66,6 +66,8 @@ export interface FenceControllerDeps {
   readonly emit: (event: EventFields) => void;
   /** Called with the change that records the proof, in the same turn: what follows is stored in the same batch. */
   readonly fenced: (node: NodeId, why: string) => void;
+  /** How long a fenced node stays off for the sake of the takeover; not at all, unless given. */
+  readonly powerOnAfter?: () => Millis;
   /** Called when something that status shows has changed. */
   readonly changed: () => void;
 }
@@ -317,6 +319,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const inForce = prove(node, run, { method, evidence, agentMs, ...took, ...found, ...due }, why);
     // Powered on only now, so that the node can't come back before everybody knows that it was off.
     if (!(await inForce)) return;
+    const later = deps.powerOnAfter?.() ?? 0;
+    if (later > 0) await pause(deps.clock, later);
     await run.job?.powerOn();
     restored(run);
   }

@@ -3,6 +3,7 @@
  * all parts of the node: done for each start of a takeover, that would take longer than the starts, which wait for the same thread.
  */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface StartBatches {
   /** Resolves as `start` does; a result that `mayWait` does so with the next batch while many are under way. */
@@ -12,6 +13,12 @@ export interface StartBatches {
 /** More starts than a node begins at once. */
 const MANY = 16;
 const BATCH_MS: Millis = 250;
+const HEAD_START_MS: Millis = 1_000;
+
+/** How long a fenced host stays off for the starts: its fence agent would take a processor from many of them. */
+export function headStartOf(entries: readonly (Pick<ServiceEntry, 'state'> | undefined)[]): Millis {
+  return entries.filter((entry) => entry?.state === 'starting').length > MANY ? HEAD_START_MS : 0;
+}
 
 export function createStartBatches(clock: Clock): StartBatches {
   let underWay = 0;
