@@ -132,6 +132,7 @@ export const fenceMachine = setup({
     toBeAnnounced: ({ context }) => context.request.announce !== undefined,
     othersCanTry: ({ context }) => context.request.help !== undefined && context.methods.length > 0,
     permissionNeeded: ({ context }) => context.request.permit !== undefined,
+    delayed: ({ context }) => context.request.delay > 0,
     precheckWanted: ({ context }) => context.request.precheck !== 'none',
     replaced: ({ context }) => context.replacement !== undefined,
     anotherMethod: ({ context }) => context.index + 1 < context.methods.length,
@@ -158,8 +159,9 @@ export const fenceMachine = setup({
           entry: { type: 'reportWait', params: ({ context }) => context.request },
           states: {
             delay: {
-              initial: 'running',
+              initial: 'deciding',
               states: {
+                deciding: { always: [{ guard: 'delayed', target: 'running' }, { target: 'over' }] },
                 running: {
                   after: { delay: 'over' },
                   invoke: {

@@ -3,7 +3,7 @@
  * processor. Where the end of each program begins the next, libuv would see to nothing else, and no heartbeat would leave.
  */
 
-/** Resolves when the caller may create a process; without waiting for the loop when nobody has done so in this turn. */
+/** Resolves when the caller may create a process: never before what is under way in this turn is done, such as a datagram to a BMC. */
 export const spawnTurn: () => Promise<void> = createTurns();
 
 function createTurns(): () => Promise<void> {
@@ -20,6 +20,7 @@ function createTurns(): () => Promise<void> {
   return () =>
     new Promise((resolve) => {
       waiting.push(resolve);
-      if (!taken) serve();
+      if (!taken) setImmediate(serve);
+      taken = true;
     });
 }
