@@ -158,6 +158,19 @@ export function readAttributes(
   };
 }
 
+type Ignored = readonly { readonly name: string; readonly ignored: string }[];
+
+/** Thousands of elements have the same rules. */
+const ignoredBy = new WeakMap<ElementRule['attributes'], Ignored>();
+
+function ignoredOf(rules: ElementRule['attributes']): Ignored {
+  const found =
+    ignoredBy.get(rules) ??
+    Object.entries(rules).flatMap(([name, { ignored }]) => (ignored === undefined ? [] : { name, ignored }));
+  ignoredBy.set(rules, found);
+  return found;
+}
+
 /** Warns of attributes without effect, unless they are empty or switched off. */
 function reportIgnored(
   element: XmlElement,
@@ -166,8 +179,7 @@ function reportIgnored(
   rules: ElementRule['attributes'],
   known: Set<string>,
 ): void {
-  for (const [name, { ignored }] of Object.entries(rules)) {
-    if (ignored === undefined) continue;
+  for (const { name, ignored } of ignoredOf(rules)) {
     known.add(name);
     const found = element.attributes.get(name);
     const value = found?.value.trim() ?? '';

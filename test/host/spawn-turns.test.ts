@@ -1,10 +1,13 @@
 /** Programs that follow each other without a pause leave the thread to heartbeats in between. */
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
+import { preloadSpawn } from '#src/host/spawn.ts';
 
 const TRUE = { file: '/bin/true', args: [], env: {}, timeout: 30_000 };
 
 test('the event loop turns between the programs of many lanes', async () => {
+  // As the daemon does: else those that have had their turn wait for the library together.
+  await preloadSpawn();
   const commands = createCommands();
   let inThisTurn = 0;
   let most = 0;

@@ -32,6 +32,16 @@ export function primaryOf(type: string, agent: Agent | undefined): string {
 
 /** The rule for a resource's definition, under `<resources>` or inside a service. */
 export function resourceRule(type: string, agent: Agent | undefined): ElementRule {
+  if (agent?.type !== type) return makeRule(type, agent);
+  const rule = made.get(agent) ?? makeRule(type, agent);
+  made.set(agent, rule);
+  return rule;
+}
+
+/** A long file has thousands of resources of a few types. */
+const made = new WeakMap<Agent, ElementRule>();
+
+function makeRule(type: string, agent: Agent | undefined): ElementRule {
   const primary = primaryOf(type, agent);
   const free = agent === undefined || agent.primary !== undefined;
   const own = (agent?.attributes ?? []).map((spec) => [spec.name, ruleOf(spec)] as const);

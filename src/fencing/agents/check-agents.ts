@@ -12,7 +12,7 @@ import { type AgentDescription, describeAgent } from './catalog.ts';
 import { IPMI_AGENT } from './ipmi/call.ts';
 import { needsIpmitool } from './ipmi/settings.ts';
 import type { AgentMetadata } from './metadata.ts';
-import { installHint, neededPrograms } from './packages.ts';
+import { installHint, neededPrograms, usesLibrary } from './packages.ts';
 import { parameterNames } from './parameter-names.ts';
 import { askAgent } from './protocol.ts';
 
@@ -39,17 +39,28 @@ export async function checkAgents(
     (agent) => idleAgent(agent) === undefined,
   );
   const described = new Map<string, AgentDescription>();
-  await each(names.filter(mayBeAsked), async (agent) => {
+  const describing = each(names.filter(mayBeAsked), async (agent) => {
     described.set(agent, await describeAgent(ports, agent));
   });
-  const validated = await validateAll(uses, described, ports);
+  const canValidate = ({ device }: DeviceUse): boolean => {
+    const description = described.get(device.agent);
+    return description?.kind === 'described' && description.metadata.actions.has('validate-all');
+  };
+  // Any other agent might take an action that it does not know for a reboot: it has to name that one first.
+  const isSafe = ({ device }: DeviceUse): boolean => usesLibrary(device.agent);
+  const [early] = await Promise.all([validateAll(uses.filter(isSafe), ports), describing]);
+  const late = await validateAll(
+    uses.filter((use) => !isSafe(use) && canValidate(use)),
+    ports,
+  );
+  const validated = new Map([...early, ...late]);
   const programs = new Set<string>();
   for (const use of uses) {
     const { agent } = use.device;
     const description = described.get(agent);
     reportAgent(use, description, problems);
     if (description?.kind !== 'described') continue;
-    const validation = validated.get(keyOf(use));
+    const validation = canValidate(use) ? validated.get(keyOf(use)) : undefined;
     const before = countErrors(problems);
     checkAttributes(use, description.metadata, validation?.kind === 'taken', problems);
     if (validation?.kind === 'refused' && countErrors(problems) === before)
@@ -139,14 +150,9 @@ type Validation = { readonly kind: 'taken' } | { readonly kind: 'refused'; reado
  */
 async function validateAll(
   uses: readonly DeviceUse[],
-  described: ReadonlyMap<string, AgentDescription>,
   ports: AgentCheckPorts,
 ): Promise<ReadonlyMap<string, Validation>> {
-  const able = uses.filter(({ device }) => {
-    const description = described.get(device.agent);
-    return description?.kind === 'described' && description.metadata.actions.has('validate-all');
-  });
-  const once = new Map(able.map((use) => [keyOf(use), use]));
+  const once = new Map(uses.map((use) => [keyOf(use), use]));
   const validated = new Map<string, Validation>();
   await each([...once], async ([key, use]) => {
     const device = { ...use.device, timeout: VALIDATE_TIMEOUT };
@@ -157,8 +163,17 @@ async function validateAll(
   return validated;
 }
 
-function keyOf({ device }: DeviceUse): string {
-  return JSON.stringify([device.agent, Object.entries(device.attributes)]);
+/** Attributes of which the library only asks whether they are given. */
+const FREE_TEXT: ReadonlySet<string> = new Set(['ip', 'ipaddr', 'login', 'username', 'passwd', 'password']);
+
+/** Devices with the same key get the same answer: the like BMCs of sixteen nodes are one question. */
+function keyOf({ device: { agent, attributes } }: DeviceUse): string {
+  const isFree = (name: string): boolean => usesLibrary(agent) && FREE_TEXT.has(name);
+  const given = Object.entries(attributes).map(([name, value]) => [
+    name,
+    isFree(name) ? value !== '' : value,
+  ]);
+  return JSON.stringify([agent, given]);
 }
 
 function reportRefusal(

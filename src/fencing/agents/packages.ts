@@ -16,6 +16,13 @@ const FENCE_AGENTS: ReadonlySet<string> = new Set(
     .split(' ')
     .map((name) => `fence_${name}`),
 );
+/** Those of them that are not written on its Python library. */
+const WITHOUT_LIBRARY: ReadonlySet<string> = new Set([
+  'fence_ack_manual',
+  'fence_kdump',
+  'fence_legacy',
+  'fence_watchdog',
+]);
 const OTHER_PACKAGES: ReadonlyMap<string, string> = new Map([
   ['fence_virt', 'fence-virt'],
   ['fence_xvm', 'fence-virt'],
@@ -32,6 +39,11 @@ const DROPPED: Readonly<Record<string, string | undefined>> = {
   bladecenter_snmp: 'fence_ibmblade does its job',
   zvm: 'fence_zvmip does its job',
 };
+
+/** Whether the library of fence-agents reads the agent's input: that refuses an action which it does not know. */
+export function usesLibrary(agent: string): boolean {
+  return FENCE_AGENTS.has(agent) && !WITHOUT_LIBRARY.has(agent);
+}
 
 /** Advice for an agent that can't be run. */
 export function installHint(agent: string): string {
