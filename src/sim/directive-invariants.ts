@@ -22,6 +22,8 @@ export interface DirectiveInvariants {
   confirmed(node: number, target: number, result: CommandResult): void;
   /** A ledger was lost: earlier directives may be lost with it. */
   ledgerLost(): void;
+  /** The restrictions are being lifted at the end of the run: an answer that is still to come may be overtaken by that. */
+  lifting(): void;
   /** All nodes are in one view, and no restriction was lifted for that: all that were set must still stand. */
   met(): void;
   /** All nodes are back in one view: the last directive about each service must still stand. */
@@ -156,6 +158,7 @@ export function createDirectiveInvariants({
       words = words.filter(({ answered }) => answered === Infinity);
       for (const word of directives.values()) word.stands = false;
     },
+    lifting: () => directives.clear(),
     met() {
       for (const [key, { stands }] of directives) {
         if (!stands) continue;

@@ -16,8 +16,9 @@ export function liftDirectives(world: World): void {
   const [host] = world.hosts;
   const daemon = host?.still === true ? undefined : host?.daemon;
   const status = daemon?.status();
-  if (daemon !== undefined && status !== undefined && status.view !== null)
-    for (const command of standing(status)) void daemon.restrict(command);
+  const commands = status === undefined || status.view === null ? [] : standing(status);
+  if (commands.length > 0) world.lifting();
+  for (const command of commands) void daemon?.restrict(command);
   letIn(world);
 }
 

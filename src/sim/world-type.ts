@@ -32,6 +32,8 @@ export interface World {
   readonly power: PowerWorld;
   readonly services: ServiceWorld;
   readonly drbd: DrbdWorld;
+  /** See DirectiveInvariants. */
+  lifting(): void;
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount'>;
   readonly hosts: readonly SimHost[];
   readonly pingTarget: Outsider;

@@ -379,6 +379,7 @@ export function createWorldFrom(
     },
     where: (service) => invariants.where(service),
     drbd,
+    lifting: words.lifting,
     locks,
     confirmOff: (node) => invariants.nodeProven(node),
     end() {
