@@ -70,6 +70,21 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { kind: 'wait-initdead', missing: [2] },
   ],
   [
+    'alone with the witness a moment ago: its vote is asked for at once',
+    { ledger: fenced(2), known: [member(1)], wasWitnessed: true, quorate: false, waited: 5 },
+    { kind: 'wait-for-all', missing: [2] },
+  ],
+  [
+    'with the witness a moment ago, but not alone',
+    { known: [member(1), member(2)], wasWitnessed: true, quorate: false, waited: 5 },
+    { kind: 'wait-initdead', missing: [2] },
+  ],
+  [
+    'alone with the witness a moment ago, and the other one is heard now',
+    { ledger: fenced(2), known: [member(1)], wasWitnessed: true, arriving: [2], waited: 5 },
+    { kind: 'wait-initdead', missing: [2] },
+  ],
+  [
     'fenced once, promised again since: it may have gone on without us',
     { ledger: fenced(2), known: [member(1), member(2)] },
     { kind: 'wait-for-all', missing: [2] },

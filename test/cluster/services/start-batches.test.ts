@@ -1,7 +1,7 @@
 /** What has come of many starts is taken up together; nothing else waits. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { createStartBatches } from '#src/cluster/services/start-batches.ts';
+import { createStartBatches, headStartOf } from '#src/cluster/services/start-batches.ts';
 import type { Clock } from '#src/host/ports.ts';
 
 function begin(count: number) {
@@ -49,4 +49,11 @@ it('nothing waits once the last one is done', async () => {
   const { end, timers } = begin(30);
   expect(await end(Array.from({ length: 30 }, (_, index) => index))).toHaveLength(30);
   expect(timers.size).toBe(0);
+});
+
+it('a fenced host stays off for a moment only while many services start', () => {
+  const all = (state: 'starting' | 'started', count: number) =>
+    Array.from({ length: count }, () => ({ state }));
+  expect(headStartOf([...all('starting', 16), ...all('started', 100), undefined])).toBe(0);
+  expect(headStartOf(all('starting', 17))).toBe(1_000);
 });

@@ -301,3 +301,26 @@ test('a device of <unfence> has to turn on, and nothing else', async () => {
     `warning: fencedevice "san": ${unable} can't turn on: it gives a node nothing back`,
   ]);
 });
+
+test.each([
+  ['like devices of the library are one question', 'fence_ipmilan', 'lanplus="1"', 1],
+  ['those that differ in more than address and account are two', 'fence_ipmilan', 'lanplus="0"', 2],
+  ['an unknown agent that does not name the action is not asked', 'fence_mine', 'lanplus="1"', 0],
+])('validate-all: %s', async (_, agent, other, count) => {
+  const node = (id: number): string =>
+    `<clusternode name="10.0.0.${id}" nodeid="${id}"><fence><method name="m"><device name="d${id}"/></method></fence></clusternode>`;
+  const text = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes><fencedevices>
+<fencedevice name="d1" agent="${agent}" ip="10.9.0.1" username="a" passwd="p" lanplus="1"/>
+<fencedevice name="d2" agent="${agent}" ip="10.9.0.2" username="b" passwd="q" ${other}/></fencedevices></cluster>`;
+  const ports = realPorts();
+  const inputs: string[] = [];
+  const run: typeof ports.commands.run = (command, cancel) => {
+    inputs.push(command.input ?? '');
+    return ports.commands.run(command, cancel);
+  };
+  const uses = loadConfig(text, 'f', agents).fencePlaces?.uses ?? [];
+  const asking = { ...ports, commands: { ...ports.commands, run }, exists: async () => true };
+  await checkAgents(uses, asking, createProblems('f'));
+  expect(uses).toHaveLength(2);
+  expect(inputs.filter((input) => input.includes('action=validate-all'))).toHaveLength(count);
+});
