@@ -3,7 +3,7 @@
  * lately takes several times as long. It gets no port to the outside, so nothing can leave.
  */
 import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
-import type { Clock, Command, CommandOutcome, Log } from '#src/host/ports.ts';
+import { type Clock, type Command, type CommandOutcome, NO_LOG } from '#src/host/ports.ts';
 import type { FenceRequest } from './fence-types.ts';
 import { type FencerPorts, startFence } from './fencer.ts';
 
@@ -20,8 +20,6 @@ const REQUEST: FenceRequest = {
   permit: async () => undefined,
   announce: async () => true,
 };
-const nothing = (): void => {};
-const NO_LOG: Log = { debug: nothing, info: nothing, warn: nothing, error: nothing, child: () => NO_LOG };
 
 /** Resolves with whether the made-up node was confirmed off and powered on again. */
 export async function rehearseFence(clock: Clock): Promise<boolean> {

@@ -375,6 +375,9 @@ export interface Log {
   child(fields: LogFields): Log;
 }
 
+const drop = (): void => {};
+export const NO_LOG: Log = { debug: drop, info: drop, warn: drop, error: drop, child: () => NO_LOG };
+
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /** An error of the system: no such file, no space, address in use. `code` is the system's (ENOENT, ENOSPC ...). */

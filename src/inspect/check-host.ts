@@ -8,7 +8,7 @@ import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/problems.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
-import { type Clock, type Commands, type Files, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } from '#src/host/ports.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import type { HostQuestions } from './questions.ts';
@@ -23,8 +23,6 @@ export interface HostCheckDeps {
   /** See Operation.unnoted. */
   readonly unnoted?: (service: string) => boolean;
 }
-
-const SILENT: Log = { debug: noop, info: noop, warn: noop, error: noop, child: () => SILENT };
 
 /** Never rejects, and returns after `within` at the latest, with what is known by then. */
 export async function checkHost(
@@ -65,7 +63,7 @@ async function askFenceAgents(
       return true;
     }
   };
-  await checkAgents(uses, { commands, clock, log: SILENT, exists }, problems);
+  await checkAgents(uses, { commands, clock, log: NO_LOG, exists }, problems);
 }
 
 async function askAboutAddresses(
@@ -75,7 +73,7 @@ async function askAboutAddresses(
 ): Promise<void> {
   if (node === undefined) return;
   const runner = createResourceRunner({
-    ...{ registry: agents, ports, log: SILENT, nodeName: node, clusterName: cluster, runFolder },
+    ...{ registry: agents, ports, log: NO_LOG, nodeName: node, clusterName: cluster, runFolder },
     ...(unnoted && { unnoted }),
   });
   for (const { service, resource, why } of await hostObjections(runner, before, services)) {
@@ -88,5 +86,3 @@ async function look({ wanted }: HostQuestions, { ports }: HostCheckDeps, problem
   for (const { wanted: one, severity = 'warning', message, hint } of await lookForThings(ports, wanted))
     problems[severity](one.place, `${one.by}: ${message}`, hint);
 }
-
-function noop(): void {}

@@ -6,15 +6,13 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/device-test.ts';
-import type { Files, Log, Millis } from '#src/host/ports.ts';
+import { type Files, type Millis, NO_LOG } from '#src/host/ports.ts';
 import { type BmcAnswers, deviceAttributes } from './cluster-text.ts';
 
 export type TryPorts = Omit<AgentPorts, 'log'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 
 export type TriedBmc = Pick<DeviceTest, 'ok' | 'why' | 'power' | 'right' | 'privilege'>;
 
-const noop = (): void => {};
-const SILENT: Log = { debug: noop, info: noop, warn: noop, error: noop, child: () => SILENT };
 const TIMEOUT: Millis = 30_000;
 
 /** Tries the devices of a node from this host alone, `self`. Never rejects; bounded by the devices' timeouts. */
@@ -26,7 +24,7 @@ export async function testFromHere(
 ): Promise<FenceTestResult> {
   const tests: DeviceTest[] = [];
   for (const listed of fenceDevices(node))
-    tests.push(await testDevice({ ...ports, log: SILENT }, listed, node.name));
+    tests.push(await testDevice({ ...ports, log: NO_LOG }, listed, node.name));
   const own = nodes.find(({ name }) => name === self);
   const known = own === undefined ? [] : [{ node: own.name, ...(await ownIdentity(ports)) }];
   // Whether the node is up can't be told without a daemon.
@@ -44,5 +42,5 @@ export async function tryBmc(ports: TryPorts, node: string, bmc: BmcAnswers): Pr
     attributes: { ...others, password },
     timeout: TIMEOUT,
   };
-  return testDevice({ ...ports, log: SILENT }, { label: node, method: 'bmc', device }, node);
+  return testDevice({ ...ports, log: NO_LOG }, { label: node, method: 'bmc', device }, node);
 }
