@@ -20,20 +20,28 @@ export async function serviceCommand(
   { json, quiet, althoughUnclear }: OrderOptions & { readonly althoughUnclear?: boolean },
 ): Promise<number> {
   const word = althoughUnclear === true ? { althoughUnclear } : {};
-  const id = command.service.includes(':') ? command.service : `service:${command.service}`;
   const place = command.node === undefined ? {} : { node: await nodeAsNamed(client, command.node) };
-  const order = (): Promise<CommandResult> =>
-    client.service({ ...command, ...place, ...word, service: id, who: user() });
+  const give = (service: string): Promise<CommandResult> =>
+    order(client, { ...command, ...place, ...word, service, who: user() }, json === true || quiet === true);
+  const { service: name, verb } = command;
+  const id = name.includes(':') ? name : `service:${name}`;
+  const result = await give(id);
+  // A name alone means a guest where no service has it.
+  const ofGuest = result.code === 'NOSERVICE' && id !== name ? await give(`vm:${name}`) : result;
+  const isGuest = ofGuest !== result && ofGuest.code !== 'NOSERVICE';
+  return report(isGuest ? ofGuest : result, isGuest ? `vm:${name}` : id, verb, json === true);
+}
+
+function order(client: ControlClient, command: ServiceCommand, isSilent: boolean): Promise<CommandResult> {
   let hasMoved = false;
   const concerns = ({ service, name }: ClusterEvent): boolean => {
     // What the guest has left behind is cleaned up after that, and reads as if it were stopped.
-    if (service !== id || hasMoved) return false;
+    if (service !== command.service || hasMoved) return false;
     hasMoved = command.verb === 'migrate' && name === 'service.started';
     return true;
   };
-  const result =
-    json === true || quiet === true ? await order() : await withProgress(client, concerns, order);
-  return report(result, id, command.verb, json === true);
+  const send = (): Promise<CommandResult> => client.service(command);
+  return isSilent ? send() : withProgress(client, concerns, send);
 }
 
 /** Prints the result; throws CliError for a failure that is to be told as text. */

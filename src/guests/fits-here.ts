@@ -61,6 +61,8 @@ async function whyUnreached(ports: VirshPorts, uri: string): Promise<string> {
   return answer.kind === 'done' ? '' : answer.words;
 }
 
+const LATE = 'try again when the host is less busy; systemctl status libvirtd says whether it hangs';
+
 async function fitOf(
   ports: HostPorts,
   virsh: Virsh,
@@ -73,7 +75,11 @@ async function fitOf(
   const all = [
     ...(capable.kind === 'done'
       ? [...capabilityFindings(domain, capabilities), ...(await cpuFindings(virsh, domain, runningCpu))]
-      : [machineFinding(domain, capable.words)]),
+      : [
+          capable.kind === 'silent' && capable.late
+            ? error(capable.words, LATE)
+            : machineFinding(domain, capable.words),
+        ]),
     ...findings,
     ...(await fileFindings(ports, domain)),
     ...(await networkFindings(ports, virsh, domain)),

@@ -82,7 +82,7 @@ describe('a node', () => {
     [
       'has no room',
       { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 1 } },
-      'error node2: only 12 MiB are free under /var/lib/picket (/var) | on node2: du -xh --max-depth=2 --threshold=1M /var',
+      'error node2: only 12 MiB are free under /var/lib/picket (/var); 100 MiB should be | on node2: du -xh --max-depth=2 --threshold=1M /var',
     ],
     [
       'has a read-only disk',

@@ -79,7 +79,7 @@ export function hostFindings(
   if (disk?.readOnly === true)
     add('disk', 'error', `${disk.path} is read-only (${disk.mount})`, 'journalctl -k -p err -n 20');
   else if (disk !== undefined && disk.free < LITTLE_ROOM) {
-    const text = `only ${bytes(disk.free)} are free under ${disk.path} (${disk.mount})`;
+    const text = `only ${bytes(disk.free)} are free under ${disk.path} (${disk.mount}); ${bytes(LITTLE_ROOM)} should be`;
     add('disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {

@@ -6,7 +6,8 @@ import type { Look } from '../terminal.ts';
 /** A daemon takes its times from the file when it starts. */
 const CHANGE = [
   '  to change them: on every node, write them into <heartbeat> of /etc/picket/cluster.xml, with a higher config_version;',
-  '  on each, one after the other: picket restart-daemon; at last: picket config push /etc/picket/cluster.xml',
+  '  on each, one after the other: picket restart-daemon;',
+  '  when picket status shows all nodes as members again: picket config push /etc/picket/cluster.xml',
 ];
 
 export function timingText({ timing, node, warnings }: StatusDocument, { palette, width }: Look): string {

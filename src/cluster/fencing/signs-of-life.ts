@@ -8,6 +8,7 @@ import { confirmDown, picket, startDaemon } from '#src/advice/picket.ts';
 import type { Step } from '#src/advice/step.ts';
 import { isOnThisHost } from '#src/config/address-meanings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
@@ -57,7 +58,11 @@ export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
         what: `${name} is alive: ${own} hears it, and it does not hear ${own}`,
         wayOut: bothWays(self, id, config),
       };
-    return { what: `${name} is alive: it was heard just now`, wayOut: advise`` };
+    const silent = peer?.silentFor ?? 0;
+    const more = `, and may count as off after ${Math.ceil((deadtime - silent) / 1_000)} s more of silence`;
+    const isGone = silent > MISSED_KEEPALIVES * config.heartbeat.keepalive;
+    const when = isGone ? `${Math.round(silent / 1_000)} s ago${more}` : 'just now';
+    return { what: `${name} ${isGone ? 'may be' : 'is'} alive: it was heard ${when}`, wayOut: advise`` };
   }
   if ((peer?.unreadFor ?? Infinity) >= deadtime) return undefined;
   if (peer?.unreadAs === 'later-version')

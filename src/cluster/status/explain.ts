@@ -15,12 +15,13 @@ export interface ExplainDeps {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
-/** `service`: an id, or a name for `service:NAME`. */
+/** `service`: an id, or a name for `service:NAME`, or else for `vm:NAME`. */
 export function explainService({ services, domains, nodes }: ExplainDeps, service: string): ExplainResult {
   const nodeName = (node: NodeId): string => nodes.find((one) => one.id === node)?.name ?? `node ${node}`;
   const id = service.includes(':') ? service : `service:${service}`;
   const instances = services.index.instances(id);
-  const only = services.index.find(id);
+  const guest = id === service || instances.length > 0 ? undefined : services.index.find(`vm:${service}`);
+  const only = services.index.find(id) ?? guest;
   const found = only === undefined ? instances : [only];
   if (found.length === 0) {
     const message = noSuchService(id, services.index.services);

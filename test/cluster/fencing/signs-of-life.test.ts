@@ -31,6 +31,12 @@ test.each([
     /later version/,
     SAME,
   ],
+  [
+    'heard a while ago',
+    { state: 'left', silentFor: 4_000, heartbeat: heartbeat() },
+    /may be alive: it was heard 4 s ago, and may count as off after 1 s more/,
+    '',
+  ],
   ['heard', { state: 'up', silentFor: 1, heartbeat: heartbeat() }, /it was heard just now/, ''],
   ['heard, and does not hear', { silentFor: 1 }, /node1 hears it, and it does not hear node1/, /ping -c 3/],
 ] as const)('of one that is %s', (_what, seen, what, wayOut) => {

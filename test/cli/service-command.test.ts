@@ -1,0 +1,34 @@
+/** Which service a name without a type means. */
+import { expect, test, vi } from 'vitest';
+import { serviceCommand } from '#src/cli/service-command.ts';
+import type { ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { ControlClient } from '#src/control/client.ts';
+
+const printed = vi.hoisted(() => [] as string[]);
+vi.mock('#src/cli/terminal.ts', () => ({ print: (line: string) => printed.push(line) }));
+
+async function restart(service: string, there: readonly string[]): Promise<string | undefined> {
+  const client = {
+    service: async ({ service: id }: ServiceCommand) =>
+      there.includes(id)
+        ? { code: 'SUCCESS', message: 'restarted', owner: null }
+        : { code: 'NOSERVICE', message: `there is no ${id}`, owner: null },
+  };
+  await serviceCommand(client as ControlClient, { verb: 'restart', service }, { quiet: true });
+  return printed.pop();
+}
+
+test('a service goes before a guest of the same name', async () => {
+  expect(await restart('web', ['service:web', 'vm:web'])).toBe('service:web: restarted');
+});
+
+test('a guest is meant where no service has the name', async () => {
+  expect(await restart('web', ['vm:web'])).toBe('vm:web: restarted');
+});
+
+test.each([
+  ['web', []],
+  ['service:web', ['vm:web']],
+])('%s is not found among %j', async (name, there) => {
+  await expect(restart(name, there)).rejects.toThrow('there is no service:web');
+});
