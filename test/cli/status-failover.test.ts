@@ -1,6 +1,6 @@
 /** The line of `picket status` about the last failover. */
 import { expect, test } from 'vitest';
-import { failoverLine } from '#src/cli/status/failover.ts';
+import { failoverLine, isAway } from '#src/cli/status/failover.ts';
 import type { FailoverStatus } from '#src/cluster/api/fencing-status.ts';
 import { healthy, NOW } from '#test/control/sample-status.ts';
 import { serve } from '#test/control/serve.ts';
@@ -52,4 +52,13 @@ test('status shows it under its header for a day', async () => {
   };
   expect((await shown(NOW - 60_000))[3]).toMatch(/^n2 fell silent at 02:12:20\. 5\.0 s to notice/);
   expect((await shown(NOW - 86_400_000)).join('\n')).not.toContain('n2 fell silent');
+});
+
+test.each([
+  ['fenced', true],
+  ['left', false],
+] as const)('it is the news of the day while its node is %s: %s', (standing, expected) => {
+  const status = healthy({ lastFailover: WHOLE });
+  const nodes = status.nodes.map((node) => ({ ...node, name: 'n2', standing }));
+  expect(isAway({ ...status, nodes })).toBe(expected);
 });

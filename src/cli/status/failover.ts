@@ -20,9 +20,10 @@ const TENTHS_PER_MINUTE = 600;
 /** From this length on minutes are easier to read. */
 const MINUTES_FROM = 2 * TENTHS_PER_MINUTE;
 
-/** Whether the node of the last failover has not come back, as far as the cluster is known here. */
-export function isAway({ lastFailover, view }: Pick<StatusDocument, 'lastFailover' | 'view'>): boolean {
-  return lastFailover !== undefined && view !== null && !view.members.includes(lastFailover.node);
+/** Whether the node of the last failover has not come back, as far as the cluster is known here. One that has left had. */
+export function isAway({ lastFailover, view, nodes }: StatusDocument): boolean {
+  if (lastFailover === undefined || view === null || view.members.includes(lastFailover.node)) return false;
+  return nodes.find(({ name }) => name === lastFailover.node)?.standing !== 'left';
 }
 
 /** The line, broken at `width`; none when there was no failover within a day. */
