@@ -295,7 +295,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     checkDevices(peer);
     const view = deps.membership().agreement.activeView;
     if (view !== undefined && deps.membership().held(peer) === undefined)
-      void prepareTakeover(ports, { config: config(), ledger: ledger(), view, peer });
+      void prepareTakeover(ports, { config: config(), ledger: ledger(), view, self, peer });
   }
 
   /** A device that has just fenced a node works: what stands against it is out of date. */

@@ -1,9 +1,12 @@
 /** Gets this node ready for a takeover while a peer is only late: what is done by then does not count when that is dead. */
+import { paceOf, raceTurn, sinceLoss } from '#src/cluster/fencing/race-weights.ts';
+import { mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { untilTurn } from '#src/fencing/race.ts';
 import { rehearseFence } from '#src/fencing/rehearsal.ts';
-import type { Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Clock, Command, Commands, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
@@ -12,11 +15,12 @@ export interface Takeover {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
   readonly view: View;
+  readonly self: NodeId;
   readonly peer: NodeId;
 }
 
 interface TakeoverPorts {
-  readonly commands: Pick<Commands, 'prepare'>;
+  readonly commands: Pick<Commands, 'prepare' | 'run'>;
   readonly clock: Clock;
 }
 
@@ -25,7 +29,10 @@ const FOR_THE_FENCE = 8;
 /** Time from the verdict within which nearly every fence is over. */
 const FENCE_MS: Millis = 60_000;
 /** Services whose steps are played: heartbeats wait meanwhile. */
-const MOST_PLAYED = 30;
+const MOST_PLAYED = 4;
+/** Times that all is played: V8 begins to learn about a function only after some calls. */
+const ROUNDS = 8;
+const NOTHING: Command = { file: '/bin/true', args: [], env: { LC_ALL: 'C' }, timeout: 1_000 };
 
 /** Has a process made for each resource that this node may have to start, and plays what will be decided. Changes nothing. */
 export async function prepareTakeover({ commands, clock }: TakeoverPorts, takeover: Takeover): Promise<void> {
@@ -33,9 +40,48 @@ export async function prepareTakeover({ commands, clock }: TakeoverPorts, takeov
   if (commands.prepare === undefined || !view.members.some(({ id }) => id === peer)) return;
   const carried = config.services.filter(({ id }) => serviceEntry(ledger, id)?.owner === peer);
   const share = Math.ceil(carried.flatMap(startOrder).length / (view.members.length - 1));
-  void commands.prepare(FOR_THE_FENCE + share, config.heartbeat.deadtime + FENCE_MS);
-  await rehearseFence(clock);
-  for (const service of carried.slice(0, MOST_PLAYED)) rehearseStart(service, takeover, clock.wall());
+  void commands.prepare(ROUNDS + FOR_THE_FENCE + share, config.heartbeat.deadtime + FENCE_MS);
+  const small = withOnly(takeover, carried.slice(0, MOST_PLAYED));
+  for (let round = 0; round < ROUNDS; round += 1) {
+    rehearseLoss(small, clock.wall());
+    await rehearseFence(clock);
+    for (const service of small.config.services) rehearseStart(service, small, clock.wall());
+    await commands.run(NOTHING);
+  }
+}
+
+function withOnly(takeover: Takeover, services: readonly ServiceConfig[]): Takeover {
+  const { config, ledger } = takeover;
+  const others = new Set(config.services.map(({ id }) => id));
+  for (const { id } of services) others.delete(id);
+  const kept = new Map([...ledger].filter(([key]) => !others.has(key)));
+  return { ...takeover, config: { ...config, services }, ledger: kept };
+}
+
+/** The view without the peer, and the race against it. Pure, and what comes of it is dropped. */
+function rehearseLoss({ config, ledger, view, self, peer }: Takeover, now: Millis): void {
+  const members = view.members.filter(({ id }) => id !== peer);
+  const services = config.services.map(({ id }) => ({ service: id, state: 'stopped', reason: '' }) as const);
+  const said = { known: view.members, view: view.epoch, ledger, services };
+  const acceptances = members.map((member) => ({ ...said, member }));
+  const none = (): undefined => undefined;
+  mergeView(
+    { epoch: view.epoch, members, acceptances, startUp: false },
+    {
+      ...{ config, now, mayFence: true, confirmedDown: new Map(), nodeName: String },
+      ...{ whyFenced: none, heard: none, held: () => false },
+    },
+  );
+  const { place } = raceTurn({
+    config,
+    self,
+    peer,
+    ledger,
+    ledgerBeforeDoubt: undefined,
+    knowsLittle: false,
+  });
+  const times = { knownFor: 0, silentFor: 0, unheardFor: 0, restarted: false };
+  untilTurn(paceOf(config, ledger), place, false, sinceLoss(config.heartbeat, place, times));
 }
 
 /** The steps are pure, and what comes of them is dropped. */

@@ -1,7 +1,7 @@
 /** The real Log, to standard output: lines for people where journald keeps them, else JSON. Secrets never get there. */
 import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pino';
 import { openLogSink } from '#src/host/log-sink.ts';
-import type { Log } from '#src/host/ports.ts';
+import { type Log, NO_LOG } from '#src/host/ports.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -42,22 +42,22 @@ export function createLog(options: LogOptions): Log {
     },
     options.journal ? withPriority(sink, options.json === true ? (line) => line : readable) : sink,
   );
-  return asPort(() => logger);
+  return asPort(() => logger, options.level === 'debug');
 }
 
 /** A child is made with its first line: each operation of a resource gets one, and most say nothing. */
-function asPort(make: () => Logger): Log {
+function asPort(make: () => Logger, isDebugging: boolean): Log {
   let made: Logger | undefined;
   const logger = (): Logger => {
     made ??= make();
     return made;
   };
   return {
-    debug: (fields, message) => logger().debug(masked(fields), message),
+    debug: isDebugging ? (fields, message) => logger().debug(masked(fields), message) : NO_LOG.debug,
     info: (fields, message) => logger().info(masked(fields), message),
     warn: (fields, message) => logger().warn(masked(fields), message),
     error: (fields, message) => logger().error(masked(fields), message),
-    child: (fields) => asPort(() => logger().child(masked(fields))),
+    child: (fields) => asPort(() => logger().child(masked(fields)), isDebugging),
   };
 }
 

@@ -13,11 +13,13 @@ export interface StartBatches {
 /** More starts than a node begins at once. */
 const MANY = 16;
 const BATCH_MS: Millis = 250;
-const HEAD_START_MS: Millis = 1_000;
+const HEAD_START_MS = { few: 10, many: 1_000 } as const;
 
-/** How long a fenced host stays off for the starts: its fence agent would take a processor from many of them. */
+/** How long a fenced host stays off for the starts: its fence agent would take the thread or a processor from them. */
 export function headStartOf(entries: readonly (Pick<ServiceEntry, 'state'> | undefined)[]): Millis {
-  return entries.filter((entry) => entry?.state === 'starting').length > MANY ? HEAD_START_MS : 0;
+  const { length } = entries.filter((entry) => entry?.state === 'starting');
+  if (length === 0) return 0;
+  return length > MANY ? HEAD_START_MS.many : HEAD_START_MS.few;
 }
 
 export function createStartBatches(clock: Clock): StartBatches {

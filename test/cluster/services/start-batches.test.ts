@@ -51,9 +51,10 @@ it('nothing waits once the last one is done', async () => {
   expect(timers.size).toBe(0);
 });
 
-it('a fenced host stays off for a moment only while many services start', () => {
+it('a fenced host stays off while services start, longer for many', () => {
   const all = (state: 'starting' | 'started', count: number) =>
     Array.from({ length: count }, () => ({ state }));
-  expect(headStartOf([...all('starting', 16), ...all('started', 100), undefined])).toBe(0);
+  expect(headStartOf([...all('started', 100), undefined])).toBe(0);
+  expect(headStartOf(all('starting', 16))).toBe(10);
   expect(headStartOf(all('starting', 17))).toBe(1_000);
 });

@@ -10,7 +10,7 @@
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentAnswer, AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentAction, AgentQuestion } from '#src/fencing/agents/input.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { type Answer, failed } from './answer.ts';
 import { CALLED_OFF, type Call, type Run, usesIpmitool, withCall } from './call.ts';
 import type { IpmiOrder } from './ipmitool-call.ts';
@@ -24,8 +24,6 @@ import type { Session } from './session.ts';
 import { fitsEnvironment, readSettings } from './settings.ts';
 
 const ASKED_AGAIN_WITHIN: Millis = 60_000;
-/** Powering on is never in a hurry, and its session is computed on the thread that starts the services of the fenced node. */
-const ON_AFTER: Millis = 20;
 const ORDERS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> = {
   off: 'off',
   on: 'on',
@@ -56,7 +54,6 @@ export async function callIpmi(
   cancel?: AbortSignal,
 ): Promise<AgentAnswer> {
   if (action === 'metadata' || action === 'validate-all') return askIpmi(device, action);
-  if (action === 'on') await pause(ports.clock, ON_AFTER, cancel);
   const began = ports.clock.now();
   const answer = await withCall(ports, device, cancel, (call) =>
     carryOut({ ...call, order: ORDERS[action] }),
