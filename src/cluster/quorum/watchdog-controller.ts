@@ -288,7 +288,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     },
     follow,
     armed: () => watchdog !== undefined,
-    guardsDisks: () => care?.guardsDisks === true,
+    guardsDisks: () => (care ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
     feedsBmc: () => isBmc && state === 'fed',
     feedBeforeShot() {
       if (!isBmc) return -Infinity;

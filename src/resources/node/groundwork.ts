@@ -146,7 +146,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     const release = await slots.acquire();
     const forbidden = deps.forbids();
     if (forbidden !== undefined) {
-      kept.problem = kept.mayBeUp ? '' : (forbidden ?? '');
+      kept.problem = kept.mayBeUp ? '' : forbidden;
       return release();
     }
     kept.takenDown = undefined;
@@ -161,6 +161,9 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
 
   async function takeDown(kept: Kept): Promise<void> {
     await kept.busy;
+    // Before anything else can bring it up, a `restore` has to make the looks count again.
+    kept.due = true;
+    kept.tryAt = 0;
     if (!kept.mayBeUp) return;
     const release = await slots.acquire();
     const result = await runner.takeDown(kept.service, kept.resource);
@@ -168,8 +171,6 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     kept.mayBeUp = !result.ok;
     kept.problem = result.ok ? '' : result.reason;
     if (!result.ok) kept.takenDown = undefined;
-    kept.due = true;
-    kept.tryAt = 0;
   }
 
   function end(kept: Kept): void {
