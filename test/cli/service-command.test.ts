@@ -1,21 +1,20 @@
 /** Which service a name without a type means. */
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { serviceCommand } from '#src/cli/service-command.ts';
 import type { ServiceCommand } from '#src/cluster/api/commands.ts';
 import type { ControlClient } from '#src/control/client.ts';
 
-const printed = vi.hoisted(() => [] as string[]);
-vi.mock('#src/cli/terminal.ts', () => ({ print: (line: string) => printed.push(line) }));
-
-async function restart(service: string, there: readonly string[]): Promise<string | undefined> {
+async function restart(service: string, there: readonly string[]): Promise<string> {
   const client = {
     service: async ({ service: id }: ServiceCommand) =>
       there.includes(id)
         ? { code: 'SUCCESS', message: 'restarted', owner: null }
         : { code: 'NOSERVICE', message: `there is no ${id}`, owner: null },
   };
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
   await serviceCommand(client as ControlClient, { verb: 'restart', service }, { quiet: true });
-  return printed.pop();
+  return String(write.mock.lastCall?.[0]).trimEnd();
 }
 
 test('a service goes before a guest of the same name', async () => {

@@ -29,13 +29,13 @@ export const DISKS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/drbd/facts.ts',
-        find: 'if ((deps.fencedAt(peer.id) ?? 0) < (deps.connectedSince(note.resource) ?? 0)) return undefined;',
-        replace: '',
+        find: 'if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;',
+        replace: 'void at;',
       },
       {
         file: 'cluster/drbd/facts.ts',
-        find: 'return proof === id || told !== id ? { id, words: why } : undefined;',
-        replace: 'return proof === undefined || told !== proof ? { id, words: why } : undefined;',
+        find: 'return proof === id || told !== id ? { id, words } : undefined;',
+        replace: 'return proof === undefined || told !== proof ? { id, words } : undefined;',
       },
     ],
     seeds: 150,

@@ -46,7 +46,7 @@ describe('a node that was away', () => {
     world.host(2).powerOn();
     await world.until('node 2 follows', () => world.host(2).daemon !== undefined && follows(world, 2));
     expect(statusOf(world, 2).services.map(({ id }) => id)).toContain('service:mail');
-    expect(statusOf(world, 2).warnings).toEqual([]);
+    await world.until('its file is replaced', () => statusOf(world, 2).warnings.length === 0, 1_000);
     expect(Buffer.from(world.host(2).disk.files.get('/etc/picket/cluster.xml')?.now ?? []).toString()).toBe(
       configText(next),
     );
