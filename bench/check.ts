@@ -14,7 +14,7 @@ import { progress, report, spread } from './lib/stats.ts';
 const HELP = `Usage: npm run bench:check -- [--runs N] [--services K] [--built-in]
 
 Writes a cluster.xml with K services (1000) and times \`picket check\` of it, from exec to exit. All times in ms.
-The file fences with fence_ipmilan, which is run three times for the check; with --built-in with fence_ipmi, which is no program.`;
+The file fences with fence_ipmilan, which is run twice for the check; with --built-in with fence_ipmi, which is no program.`;
 
 const { numbers, flags } = options(HELP, { runs: 5, services: 1_000 }, ['built-in']);
 const agent = flags['built-in'] ? 'fence_ipmi' : 'fence_ipmilan';
