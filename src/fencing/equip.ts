@@ -1,5 +1,5 @@
 /** Provides the fence machine with actors, which call the agents, and actions, which report progress. */
-import { fromPromise } from 'xstate';
+import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { type Look, look, powerOn, shoot, verify } from '#src/fencing/attempt.ts';
@@ -7,6 +7,7 @@ import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
+import { machineClock } from '#src/fencing/machine-clock.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
 import type { AttemptPorts } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -21,58 +22,97 @@ export interface Equipment {
 
 const LOOK_AGAIN: Millis = 2_000;
 
-type Machine = typeof fenceMachine;
-
-export function equip({ request, attempt, catalog, track }: Equipment): Machine {
-  const plan = (method: FenceMethod): Promise<MethodPlan | UnusableMethod> =>
-    planWith(catalog, request, method);
-  const watching = createComebackWatch(attempt, plan, request.resumed === true);
-  return fenceMachine.provide({
-    actors: {
-      watch: fromPromise(({ input, signal }) => watching.returned(input.comeback, signal)),
-      settle: fromPromise(({ input, signal }) => track(watching.settle(input.methods, signal))),
-      letIn: fromPromise(({ input, signal }) => watching.letIn(input.comeback, signal)),
-      look: fromPromise(({ input, signal }) =>
-        track(lookWhileWaiting(input, attempt, () => Promise.all(input.methods.map(plan)), signal)),
-      ),
-      shortcut: fromPromise(({ input, signal }) =>
-        track(input.shortcut?.(signal) ?? Promise.resolve(undefined)),
-      ),
-      permit: fromPromise(({ input, signal }) => track(input.permit?.(signal) ?? Promise.resolve(undefined))),
-      announce: fromPromise(({ input }) => input.announce?.() ?? Promise.resolve(true)),
-      help: fromPromise(({ input, signal }) => watching.noteShots(askForHelp(input, signal))),
-      plan: fromPromise(({ input }) => track(plan(input))),
-      shoot: fromPromise(({ input, signal }) => track(watching.noteShots(shoot(attempt, input, signal)))),
-      verify: fromPromise(({ input, signal }) =>
-        track(verify(attempt, planned(input), input.shots?.readOff === true, signal)),
-      ),
-      powerOn: fromPromise(({ input, signal }) =>
-        input.helped === undefined
-          ? track(powerOn(attempt, planned(input), signal))
-          : powerOnElsewhere(input, input.helped, attempt.report, signal),
-      ),
-    },
-    actions: {
-      report: (_, progress) => attempt.report(progress),
-      reportWait: (_, { delay, delayWhy }) => {
-        if (delay <= 0) return;
-        attempt.report({ type: 'waiting', until: attempt.clock.wall() + delay, why: delayWhy });
-      },
-      reportSkipped: (_, why) => attempt.report({ type: 'delay-skipped', why }),
-      reportHeldBack: (_, why) => attempt.report({ type: 'held-back', why }),
-      reportFailure: (_, { context, wait }) =>
-        attempt.report(attemptFailed(context, wait === null ? null : attempt.clock.wall() + wait)),
-      reportLettingIn: (_, { request, reading }) => {
-        const until = attempt.clock.wall() + (request.comeback?.patience ?? 0);
-        attempt.report({ type: 'letting-in', until, reading });
-      },
-      reportUnhelped: (_, { context, wait }) => {
-        const reason = context.failure?.reason ?? '';
-        attempt.report({ type: 'unhelped', reason, retryAt: attempt.clock.wall() + wait });
-      },
-    },
-  });
+interface Job extends Equipment {
+  readonly plan: (method: FenceMethod) => Promise<MethodPlan | UnusableMethod>;
+  readonly watching: ReturnType<typeof createComebackWatch>;
 }
+
+/** Each job, by the system of its actor. All share one machine: making one, and its first steps, would delay the shot. */
+const jobs = new WeakMap<object, Job>();
+
+/** The actor of a fence job, not yet started. */
+export function equippedActor(equipment: Equipment): Actor<typeof fenceMachine> {
+  const { request, attempt, catalog } = equipment;
+  const plan: Job['plan'] = (method) => planWith(catalog, request, method);
+  const watching = createComebackWatch(attempt, plan, request.resumed === true);
+  const actor = createActor(machine, { input: request, clock: machineClock(attempt.clock) });
+  jobs.set(actor.system, { ...equipment, plan, watching });
+  return actor;
+}
+
+function jobOf({ system }: { readonly system: object }): Job {
+  const job = jobs.get(system);
+  if (job === undefined) throw new Error('this actor is no fence job');
+  return job;
+}
+
+function actorOf<Output, Input>(
+  work: (job: Job, input: Input, cancel: AbortSignal) => Promise<Output>,
+): PromiseActorLogic<Output, Input> {
+  return fromPromise((call) => work(jobOf(call), call.input, call.signal));
+}
+
+function reporting<Params>(
+  progressOf: (params: Params, now: Millis) => FenceProgress | undefined,
+): (action: { readonly system: object }, params: Params) => void {
+  return (action, params) => {
+    const { clock, report } = jobOf(action).attempt;
+    const progress = progressOf(params, clock.wall());
+    if (progress !== undefined) report(progress);
+  };
+}
+
+const machine = fenceMachine.provide({
+  actors: {
+    watch: actorOf(({ watching }, { comeback }, cancel) => watching.returned(comeback, cancel)),
+    settle: actorOf(({ watching, track }, { methods }, cancel) => track(watching.settle(methods, cancel))),
+    letIn: actorOf(({ watching }, { comeback }, cancel) => watching.letIn(comeback, cancel)),
+    look: actorOf(({ attempt, plan, track }, request, cancel) =>
+      track(lookWhileWaiting(request, attempt, () => Promise.all(request.methods.map(plan)), cancel)),
+    ),
+    shortcut: actorOf(({ track }, request, cancel) =>
+      track(request.shortcut?.(cancel) ?? Promise.resolve(undefined)),
+    ),
+    permit: actorOf(({ track }, request, cancel) =>
+      track(request.permit?.(cancel) ?? Promise.resolve(undefined)),
+    ),
+    announce: actorOf((_, request) => request.announce?.() ?? Promise.resolve(true)),
+    help: actorOf(({ watching }, request, cancel) => watching.noteShots(askForHelp(request, cancel))),
+    plan: actorOf(({ plan, track }, method) => track(plan(method))),
+    shoot: actorOf(({ attempt, watching, track }, plan, cancel) =>
+      track(watching.noteShots(shoot(attempt, plan, cancel))),
+    ),
+    verify: actorOf(({ attempt, track }, context, cancel) =>
+      track(verify(attempt, planned(context), context.shots?.readOff === true, cancel)),
+    ),
+    powerOn: actorOf(({ attempt, track }, context, cancel) =>
+      context.helped === undefined
+        ? track(powerOn(attempt, planned(context), cancel))
+        : powerOnElsewhere(context, context.helped, attempt.report, cancel),
+    ),
+  },
+  actions: {
+    report: reporting((progress) => progress),
+    reportWait: reporting(({ delay, delayWhy: why }, now) =>
+      delay > 0 ? { type: 'waiting', until: now + delay, why } : undefined,
+    ),
+    reportSkipped: reporting((why) => ({ type: 'delay-skipped', why })),
+    reportHeldBack: reporting((why) => ({ type: 'held-back', why })),
+    reportFailure: reporting(({ context, wait }, now) =>
+      attemptFailed(context, wait === null ? null : now + wait),
+    ),
+    reportLettingIn: reporting(({ request, reading }, now) => ({
+      type: 'letting-in',
+      until: now + (request.comeback?.patience ?? 0),
+      reading,
+    })),
+    reportUnhelped: reporting(({ context, wait }, now) => ({
+      type: 'unhelped',
+      reason: context.failure?.reason ?? '',
+      retryAt: now + wait,
+    })),
+  },
+});
 
 /** Repeats the precheck during the delay: in a race the target may lose its power, or its device answer, only later. */
 async function lookWhileWaiting(

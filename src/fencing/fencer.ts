@@ -1,14 +1,13 @@
 /** Carries out one fence: runs the machine on the real ports, tells an observer, knows when no agent runs any more. */
-import { createActor, toPromise } from 'xstate';
+import { toPromise } from 'xstate';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { callAgent } from '#src/fencing/agents/protocol.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { equip } from './equip.ts';
+import { equippedActor } from './equip.ts';
 import type { FenceEvent } from './fence-machine.ts';
 import type { FenceJob, FenceJobState, FenceProgress, FenceRequest } from './fence-types.ts';
 import { stepOf } from './job-state.ts';
-import { machineClock } from './machine-clock.ts';
 
 export interface FencerPorts extends AgentPorts {
   /** The daemon's catalog: with it a failover asks no agent for its metadata. */
@@ -49,7 +48,7 @@ export function startFence(
     }
   };
   const work = tracker();
-  const machine = equip({
+  const actor = equippedActor({
     request,
     attempt: {
       clock,
@@ -59,7 +58,6 @@ export function startFence(
     catalog: ports.catalog ?? createAgentCatalog(agentPorts),
     track: work.track,
   });
-  const actor = createActor(machine, { input: request, clock: machineClock(clock) });
   actor.subscribe({
     next: (snapshot) => {
       const what = stepOf(snapshot);

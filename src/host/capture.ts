@@ -67,6 +67,7 @@ function openFile(folder: string): OutputFile {
 
 function readText(fd: number): string {
   const { size } = fstatSync(fd);
+  if (size === 0) return '';
   if (size <= OUTPUT_LIMIT) return readPart(fd, 0, size);
   const half = OUTPUT_LIMIT / 2;
   const mark = '\n[... cut ...]\n';

@@ -5,9 +5,8 @@
  * It ends by itself, and has run nothing, when the daemon ends before that line is whole.
  */
 import { type Output, openOutput } from '#src/host/capture.ts';
-import { LAUNCHER_ON_INPUT } from '#src/host/launcher.ts';
 import type { Millis, Program } from '#src/host/ports.ts';
-import { type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { type Spawned, spawnLauncher } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 export interface Begun {
@@ -45,9 +44,7 @@ export function createSpareShells(): SpareShells {
   async function makeOne(): Promise<void> {
     const output = openOutput();
     try {
-      const { stdout, stderr } = output;
-      const streams = { input: { open: true }, later: true, stdout: stdout.fd, stderr: stderr.fd } as const;
-      const one = { child: await spawnGroup({ ...LAUNCHER_ON_INPUT, env: {}, ...streams }), output };
+      const one = { child: await spawnLauncher(output.stdout.fd, output.stderr.fd), output };
       one.child.unref();
       spare.add(one);
       void one.child.exit.then(() => dismiss(one));

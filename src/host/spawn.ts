@@ -1,8 +1,11 @@
 /** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
 
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { hostError } from '#src/host/host-error.ts';
+import { LAUNCHER_ON_INPUT } from '#src/host/launcher.ts';
 import { createUnsheltered } from '#src/host/oom-score.ts';
 import { HostError, type ProcessId } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
@@ -10,13 +13,9 @@ import { readProcess } from '#src/host/process-table.ts';
 export interface SpawnSpec {
   readonly file: string;
   readonly args: readonly string[];
-  /** Name by which the program knows itself, if that is not `file`. */
-  readonly name?: string;
   readonly env: Readonly<Record<string, string>>;
   /** Standard input; empty without it. `open`: a pipe that stays open until it is closed, or this daemon is gone. */
   readonly input?: string | { readonly open: true };
-  /** Whether the descriptor 3 is another open input, for a program that this one becomes later. */
-  readonly later?: boolean;
   /** `lines` gets whole lines, each cut at LONGEST_LINE. */
   readonly stdout: number | { readonly lines: (text: string) => void };
   readonly stderr: number;
@@ -56,20 +55,14 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const library = await preloadSpawn();
   const { input } = spec;
   const stdout = typeof spec.stdout === 'number' ? spec.stdout : 'pipe';
-  const later = spec.later === true ? [{ value: 'pipe', input: true }] : [];
   // The types know the descriptors 3 to 9 only.
-  const stdio = [input === undefined ? 'ignore' : 'pipe', stdout, spec.stderr, ...later] as [
-    'pipe',
-    'pipe',
-    3,
-  ];
+  const stdio = [input === undefined ? 'ignore' : 'pipe', stdout, spec.stderr] as ['pipe', 'pipe', 3];
   const child = unsheltered(() =>
     library.execa(spec.file, [...spec.args], {
       env: spec.env,
       extendEnv: false,
       stdio,
       ...(typeof input === 'string' && { input }),
-      ...(spec.name !== undefined && { argv0: spec.name }),
       detached: true,
       cleanup: false,
       buffer: false,
@@ -82,27 +75,53 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
     throw notStarted(spec, failure.code ?? 'UNKNOWN', failure.originalMessage ?? 'unknown reason');
   }
   if (typeof spec.stdout !== 'number') readLines(child.stdout, spec.stdout.lines);
-  const { nodeChildProcess } = child;
-  const inputs = [0, 3].flatMap((fd) => (nodeChildProcess.stdio[fd] as Socket | null | undefined) ?? []);
+  const exit = child.then(({ exitCode, signal }) => exitOf(exitCode, signal));
+  return spawned(child.nodeChildProcess, pid, exit);
+}
+
+/**
+ * Starts a shell that reads from its standard input what to become; the descriptor 3 is the input of that program. Not by execa, whose
+ * streams and promises cost more than such a shell: there are hundreds, and all end at the busiest time. Rejects when it can't be started.
+ */
+export async function spawnLauncher(stdout: number, stderr: number): Promise<Spawned> {
+  const { file, args, name } = LAUNCHER_ON_INPUT;
+  const child = unsheltered(() =>
+    spawn(file, args, { env: {}, argv0: name, stdio: ['pipe', stdout, stderr, 'pipe'], detached: true }),
+  );
+  if (child.pid === undefined) throw (await once(child, 'error'))[0];
+  const exit = new Promise<Exit>((resolve) =>
+    child.once('exit', (code, signal) => {
+      // What the program has left behind may keep that input for its life.
+      child.stdio[3]?.destroy();
+      resolve(exitOf(code, signal));
+    }),
+  );
+  return spawned(child, child.pid, exit);
+}
+
+function exitOf(code: number | null | undefined, signal: string | null | undefined): Exit {
+  return typeof signal === 'string' ? { kind: 'signalled', signal } : { kind: 'exited', code: code ?? 255 };
+}
+
+function spawned(child: ChildProcess, pid: number, exit: Promise<Exit>): Spawned {
+  const inputs = [0, 3].flatMap((fd) => (child.stdio[fd] as Socket | null | undefined) ?? []);
   // The program may be gone when they are closed.
   for (const socket of inputs) socket.on('error', () => {});
-  // Else its end would be told only when all that it has left behind have closed that input.
-  if (spec.later === true) nodeChildProcess.once('exit', () => inputs.at(-1)?.destroy());
   // The child is not yet reaped, thus in /proc even if it ended already.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
     process: { pid, startTicks },
-    exit: child.then((result) =>
-      result.signal === undefined
-        ? { kind: 'exited', code: result.exitCode ?? 255 }
-        : { kind: 'signalled', signal: result.signal },
-    ),
+    exit,
     unref() {
-      for (const handle of [nodeChildProcess, ...inputs]) handle.unref();
+      for (const handle of [child, ...inputs]) handle.unref();
     },
-    ref: () => nodeChildProcess.ref(),
+    ref: () => child.ref(),
     closeInput(...texts) {
-      for (const [index, socket] of inputs.entries()) socket.end(texts[index] ?? '');
+      for (const [index, socket] of inputs.entries()) {
+        const text = texts[index] ?? '';
+        if (text === '') socket.destroy();
+        else socket.end(text);
+      }
     },
   };
 }
