@@ -29,7 +29,7 @@ const FOR_THE_FENCE = 8;
 /** Time from the verdict within which nearly every fence is over. */
 const FENCE_MS: Millis = 60_000;
 /** Services whose steps are played: heartbeats wait meanwhile. */
-const MOST_PLAYED = 4;
+const MOST_PLAYED = 16;
 /** Times that all is played: V8 begins to learn about a function only after some calls. */
 const ROUNDS = 8;
 const NOTHING: Command = { file: '/bin/true', args: [], env: { LC_ALL: 'C' }, timeout: 1_000 };

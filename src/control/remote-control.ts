@@ -4,7 +4,7 @@
  * the next answer; so no answer is older than its question, and a crowd costs the node no more than one reader does.
  */
 import type { ClusterEvent } from '#src/cluster/api/status.ts';
-import type { Clock } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { ProblemError, problem } from './problem.ts';
 import type { ReadControl } from './route.ts';
 import { createTurns } from './turns.ts';
@@ -22,12 +22,15 @@ interface Asked {
 }
 
 type Told =
-  | { readonly event: ClusterEvent }
+  | { readonly events: readonly ClusterEvent[] }
   | { readonly id: number; readonly answer: unknown }
   | { readonly id: number; readonly failed: string };
 
 /** Most questions in progress at once; a reader asks one at a time. */
 const MOST_QUESTIONS = 1_000;
+
+/** Time for which events are gathered: waking the other thread for each one would delay the failover that they tell of. */
+const GATHER_MS: Millis = 20;
 
 /** See src/host/thread-channel.ts. */
 interface Channel {
@@ -36,10 +39,23 @@ interface Channel {
   readonly receive: (listener: (message: unknown) => void) => void;
 }
 
-/** Answers questions until the channel closes. The returned function ends the events. */
+/** Answers questions until the channel closes. The returned function sends the last events, and ends them. */
 export function answerRemote(control: ReadControl, channel: Channel, clock: Clock): () => void {
   const inTurn = createTurns(clock);
-  const tell = (told: Told): void => channel.send(told);
+  const events: ClusterEvent[] = [];
+  let cancel: Cancel = () => {};
+
+  function tellEvents(): void {
+    cancel();
+    if (events.length > 0) channel.send({ events: events.splice(0) } satisfies Told);
+  }
+
+  /** No answer overtakes an event. */
+  function tell(told: Told): void {
+    tellEvents();
+    channel.send(told);
+  }
+
   channel.receive((message) =>
     inTurn(() => {
       const { id, question } = message as Asked;
@@ -51,7 +67,13 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
         .catch((error: unknown) => tell({ id, failed: String(error) }));
     }),
   );
-  return control.onEvent((event) => tell({ event }));
+  const leave = control.onEvent((event) => {
+    if (events.push(event) === 1) cancel = clock.after(GATHER_MS, tellEvents);
+  });
+  return () => {
+    leave();
+    tellEvents();
+  };
 }
 
 function answerTo(control: ReadControl, question: Question): unknown {
@@ -76,8 +98,8 @@ export function remoteControl(channel: Channel): ReadControl {
   let last = 0;
   channel.receive((message) => {
     const told = message as Told;
-    if ('event' in told) {
-      for (const listener of listeners) listener(told.event);
+    if ('events' in told) {
+      for (const event of told.events) for (const listener of listeners) listener(event);
       return;
     }
     const asked = open.get(told.id);

@@ -30,6 +30,8 @@ interface Running {
   readonly worker: Worker;
   /** Resolves with the reason when the thread has ended. */
   readonly ended: Promise<HostError>;
+  /** See answerRemote. */
+  readonly leave: () => void;
 }
 
 const AGAIN_MS = 1_000;
@@ -87,10 +89,11 @@ async function begin(control: ReadControl, task: StatusTask, clock: Clock): Prom
   }
   const leave = answerRemote(control, channelOf(worker), clock);
   void ended.then(leave);
-  return { worker, ended };
+  return { worker, ended, leave };
 }
 
-async function close({ worker, ended }: Running, clock: Clock): Promise<void> {
+async function close({ worker, ended, leave }: Running, clock: Clock): Promise<void> {
+  leave();
   worker.postMessage('close');
   await Promise.race([ended, pause(clock, CLOSE_MS)]);
   await worker.terminate();
