@@ -11,7 +11,7 @@ import type { Shell } from '#src/host/ports.ts';
 import { PATH_LINE } from '#src/setup/look.ts';
 import { offersOf } from '#src/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/setup/service.ts';
-import { problemsHere } from '../check-host.ts';
+import { checkPorts, problemsHere } from '../check-host.ts';
 import { guestAddCommand } from '../guest-commands.ts';
 import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
@@ -126,7 +126,11 @@ async function tellWhatLacks(
   const file = 'cluster.xml';
   const { config, fencePlaces } = loadConfig(text, file, agents);
   if (config === undefined || fencePlaces === undefined) return;
-  const here = await problemsHere({ text, file, config, fencePlaces }, createFiles(), false);
+  const here = await problemsHere(
+    { text, file, config, fencePlaces },
+    await checkPorts(createFiles()),
+    false,
+  );
   const others = client === undefined ? [] : (await client.configCheck(text, file)).nodes;
   for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
     for (const problem of problems ?? []) {
