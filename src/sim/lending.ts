@@ -4,7 +4,7 @@
  */
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { readLedger } from './ledger-file.ts';
 import type { World } from './world-type.ts';
@@ -44,7 +44,7 @@ function wouldWake({ config, host }: World, node: number, other: number): boolea
   if (nodeRecord(ledger, node).standing === 'left' && directive(ledger, rebootKey(node)) === undefined)
     return false;
   const { standing } = nodeRecord(ledger, other);
-  const last = fenceRecords(ledger).findLast(({ record }) => record.node === other)?.record;
+  const last = lastFenceOf(ledger, other)?.record;
   // An operator may want the other node to be off.
   if (directive(ledger, standbyKey(other)) !== undefined || last?.asked === true) return false;
   const target = config.nodes.find(({ id }) => id === other);

@@ -15,7 +15,7 @@ import {
   validConfirmations,
 } from '#src/cluster/ledger/down-confirmations.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
@@ -98,7 +98,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const alone = quorumWithout(node.id);
     if (!alone.quorate) return lapsed(node, alone);
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
-    const mine = { incarnation, wish, why, before: lastFence(ledger, node.id)?.id };
+    const mine = { incarnation, wish, why, before: lastFenceOf(ledger, node.id)?.id };
     // A barred node drops out of the next view and so becomes lost: there is one way to be fenced.
     asked.set(node.id, mine);
     membership.consider();
@@ -169,7 +169,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
 
   /** Answer when the fence is no longer wanted: the node was restarted since, or there is no quorum to fence it. */
   function wishIsOver(node: NodeConfig, { before }: Asked, ledger: Ledger): CommandResult {
-    const last = lastFence(ledger, node.id);
+    const last = lastFenceOf(ledger, node.id);
     if (last !== undefined && last.id !== before && last.record.state === 'fenced') {
       return result(
         'SUCCESS',
@@ -320,10 +320,6 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       confirmed.delete(peer);
     },
   };
-}
-
-function lastFence(ledger: Ledger, node: NodeId): ReturnType<typeof fenceRecords>[number] | undefined {
-  return fenceRecords(ledger).findLast(({ record }) => record.node === node);
 }
 
 function wordsOf({ who }: ConfirmDownCommand): string {

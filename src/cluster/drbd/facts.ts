@@ -1,6 +1,6 @@
 /** Gathers the facts for decision.ts when DRBD has lost a peer: from the kernel, the ledger, and the peer's power. */
 
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
@@ -62,7 +62,7 @@ export function proofKey(resource: string, peer: NodeId): string {
 }
 
 export function lastFence(ledger: Ledger, node: NodeId): LastFence {
-  const last = fenceRecords(ledger).findLast(({ record }) => record.node === node);
+  const last = lastFenceOf(ledger, node);
   return last && { id: last.id, fenced: last.record.state === 'fenced' };
 }
 
@@ -121,7 +121,7 @@ export function drbdProof(
   if (isFenced && heard !== undefined && sameIncarnation(heard, incarnation)) return undefined;
   // The id is the same, whether the proof comes from the fence's record or from the node's.
   const id = `${incarnation?.boot ?? ''}/${incarnation?.count ?? 0}/${since}`;
-  const last = fenceRecords(ledger).findLast(({ record }) => record.node === peer.id);
+  const last = lastFenceOf(ledger, peer.id);
   const isNew = last?.record.state === 'fenced' && !(before?.id === last.id && before.fenced);
   if (isNew && (timeCounts || last.record.method !== 'self')) {
     const words = `fenced with ${last.record.method}: ${last.record.evidence}`;

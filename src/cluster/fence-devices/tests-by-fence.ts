@@ -1,5 +1,5 @@
 /** A fence shows that its devices work, as a test does. Pure. */
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import type { DeviceTest } from '#src/fencing/agents/device-test.ts';
@@ -10,7 +10,7 @@ export type Tried = Pick<DeviceTest, 'device' | 'ok' | 'why' | 'power' | 'ms'>;
 
 /** Devices with which `by` itself has carried out the last fence of the node; none when it did not succeed so. */
 export function testsByFence(node: NodeConfig, by: NodeId, ledger: Ledger): readonly Tried[] {
-  const run = fenceRecords(ledger).findLast(({ record }) => record.node === node.id)?.record;
+  const run = lastFenceOf(ledger, node.id)?.record;
   if (run?.state !== 'fenced' || run.by !== by || run.helper !== undefined) return [];
   const method = node.fence.find(({ name }) => name === run.method);
   return fenceDevices(node)

@@ -3,7 +3,7 @@
  * nodes that do not hear each other could take turns with a third one, each would have the other shot. Pure.
  */
 
-import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -21,5 +21,5 @@ export function isAwaitingTimeout(ledger: Ledger, node: NodeId): boolean {
 /** The latest fence of a node that is lost. */
 export function currentFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
   if (nodeRecord(ledger, node).standing !== 'lost') return undefined;
-  return fenceRecords(ledger).findLast(({ record }) => record.node === node)?.record;
+  return lastFenceOf(ledger, node)?.record;
 }

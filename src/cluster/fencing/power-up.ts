@@ -9,7 +9,7 @@ import type { EventFields } from '#src/cluster/api/event-log.ts';
 import type { Wait } from '#src/cluster/api/status.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
 import { LANDS_WITHIN } from '#src/fencing/attempt.ts';
 import type { Power } from '#src/fencing/power-look.ts';
@@ -192,7 +192,7 @@ function isWanted(ledger: Ledger, self: NodeId, node: NodeId): boolean {
   const isRebooted = directive(ledger, rebootKey(self)) !== undefined;
   if (nodeRecord(ledger, self).standing === 'left' && !isRebooted) return false;
   const { standing } = nodeRecord(ledger, node);
-  const last = fenceRecords(ledger).findLast(({ record }) => record.node === node)?.record;
+  const last = lastFenceOf(ledger, node)?.record;
   if (directive(ledger, standbyKey(node)) !== undefined) return false;
   if (standing === 'fenced') return last?.restore !== undefined;
   const isAsked = last?.asked === true && standing === 'lost';

@@ -2,7 +2,7 @@
 import { type Advice, advise, joined } from '#src/advice/advise.ts';
 import type { FenceStatus } from '#src/cluster/api/fencing-status.ts';
 import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
-import { type FenceRecord, fenceRecords, isMute } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -59,7 +59,7 @@ export function fenceWaits(input: FenceStatusInput): readonly Wait[] {
   return config.nodes.flatMap(({ id, name, fence }): readonly Wait[] => {
     const node = nodeRecord(ledger, id);
     if (node.standing !== 'lost') return [];
-    const run = fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record;
+    const run = lastFenceOf(ledger, id)?.record;
     const { what, until, ends } =
       fence.length === 0 ? withoutMethod(name) : fenceWait({ id, name }, run, input);
     const sign = signOfLife(id, input);

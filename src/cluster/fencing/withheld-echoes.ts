@@ -3,7 +3,7 @@
  * the coordinator for how long this node has not echoed it. Pure, but for reading that time.
  */
 
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { includesMember, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -19,7 +19,7 @@ export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boo
   const { standing, incarnation: lost } = nodeRecord(ledger, id);
   // A later boot runs nothing of what was lost, and may come in.
   if (standing !== 'lost' || lost?.boot !== incarnation.boot) return false;
-  return fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record.unanswered === true;
+  return lastFenceOf(ledger, id)?.record.unanswered === true;
 }
 
 /** Answers only the coordinator of the view that is active here: the answer counts in that view. */

@@ -5,10 +5,10 @@
 import type { Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { fenceId, fenceRecords } from './records.ts';
+import { fenceId, lastFenceOf } from './records.ts';
 
 export function failoverOf(node: NodeId, ledger: Ledger): string | undefined {
-  return confirmedFailover(node, ledger) ?? lastFence(node, ledger)?.id;
+  return confirmedFailover(node, ledger) ?? lastFenceOf(ledger, node)?.id;
 }
 
 /** Id of the failover when no fence belongs to it; undefined otherwise. */
@@ -16,7 +16,7 @@ export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefi
   const { standing, since } = nodeRecord(ledger, node);
   const stamp = ledger.get(nodeKey(node))?.stamp;
   if (standing !== 'fenced' || stamp === undefined) return undefined;
-  const last = lastFence(node, ledger)?.record;
+  const last = lastFenceOf(ledger, node)?.record;
   const isProof = last !== undefined && (last.ended === null || last.ended >= since);
   return isProof ? undefined : fenceId(stamp.epoch.number, node);
 }
@@ -30,10 +30,6 @@ export function lastConfirmation(
   const id = confirmedFailover(node, ledger);
   if (id !== undefined) return { id, at: since };
   if (standing !== 'member' || before?.standing !== 'fenced') return undefined;
-  const isProof = (lastFence(node, ledger)?.record.ended ?? 0) >= before.since;
+  const isProof = (lastFenceOf(ledger, node)?.record.ended ?? 0) >= before.since;
   return isProof ? undefined : { id: fenceId(before.epoch, node), at: before.since };
-}
-
-function lastFence(node: NodeId, ledger: Ledger): ReturnType<typeof fenceRecords>[number] | undefined {
-  return fenceRecords(ledger).findLast(({ record }) => record.node === node);
 }

@@ -31,6 +31,7 @@ import {
   fenceKey,
   fenceRecords,
   isOpen,
+  lastFenceOf,
   newFence,
   serviceEntry,
 } from './records.ts';
@@ -233,7 +234,7 @@ function fences(input: MergeInput, context: MergeContext, base: Ledger): Readonl
 /** How long the node had been silent when it was lost: a fence that goes on under another id keeps that. */
 function silenceOf(id: NodeId, { silence }: MergeContext, base: Ledger): Pick<FenceRecord, 'silence'> {
   const isNew = nodeRecord(base, id).standing !== 'lost';
-  const last = fenceRecords(base).findLast(({ record }) => record.node === id)?.record;
+  const last = lastFenceOf(base, id)?.record;
   const found = isNew ? silence?.(id) : last?.silence;
   return found === undefined ? {} : { silence: found };
 }
@@ -243,13 +244,13 @@ function askedFor(id: NodeId, context: MergeContext, base: Ledger): Pick<FenceRe
   const now = context.whyFenced(id);
   if (now !== undefined) return now.wish === undefined ? { asked: false } : { asked: true, wish: now.wish };
   if (nodeRecord(base, id).standing !== 'lost') return { asked: false };
-  const last = fenceRecords(base).findLast(({ record }) => record.node === id)?.record;
+  const last = lastFenceOf(base, id)?.record;
   return { asked: last?.asked === true, ...(last?.wish && { wish: last.wish }) };
 }
 
 /** Whether a fence of an earlier loss may have switched the node off without anybody having recorded it. */
 function mayBeShot(id: NodeId, base: Ledger): boolean {
-  const last = fenceRecords(base).findLast(({ record }) => record.node === id)?.record;
+  const last = lastFenceOf(base, id)?.record;
   if (last?.restore !== undefined) return true;
   if (nodeRecord(base, id).standing !== 'lost') return false;
   return last !== undefined && isOpen(last) && (last.resumed === true || last.state !== 'waiting');

@@ -128,6 +128,14 @@ export function fenceRecords(
   return found.sort((a, b) => a.record.began - b.record.began);
 }
 
+/** The node's fence that began last. */
+export function lastFenceOf(
+  ledger: Ledger,
+  node: NodeId,
+): ReturnType<typeof fenceRecords>[number] | undefined {
+  return fenceRecords(ledger).findLast(({ record }) => record.node === node);
+}
+
 /** Keys of service records are the services' ids: `service:web`, `vm:web1`. */
 export function isServiceKey(key: string): boolean {
   return key.startsWith('service:') || key.startsWith('vm:');

@@ -6,7 +6,7 @@ import type { NodeFencing } from '#src/cluster/api/fencing-status.ts';
 import type { Warning } from '#src/cluster/api/status.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
-import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
@@ -61,13 +61,13 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
 /** The fence of a node that is lost; undefined for all others. */
 function fenceOfLost(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   if (nodeRecord(ledger, id).standing !== 'lost') return undefined;
-  return fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record;
+  return lastFenceOf(ledger, id)?.record;
 }
 
 /** The fence that failed until an operator confirmed that the node is off, as long as the node is away. */
 function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   if (nodeRecord(ledger, id).standing !== 'fenced') return undefined;
-  const last = fenceRecords(ledger).findLast(({ record }) => record.node === id)?.record;
+  const last = lastFenceOf(ledger, id)?.record;
   return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
 }
 

@@ -4,7 +4,7 @@ import type { Why } from '#src/cluster/api/status.ts';
 import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
-import { type FenceRecord, fenceRecords, isMute, isSilent } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -18,7 +18,7 @@ interface FenceInput extends Sight {
 }
 
 function lastFence(node: NodeId, { ledger }: Pick<FenceInput, 'ledger'>): FenceRecord | undefined {
-  return fenceRecords(ledger).findLast(({ record }) => record.node === node)?.record;
+  return lastFenceOf(ledger, node)?.record;
 }
 
 /** How far the fence of a lost node is. */
