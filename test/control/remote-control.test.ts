@@ -9,12 +9,18 @@ import { memoryCluster } from './memory-cluster.ts';
 import { healthy } from './sample-status.ts';
 import { serve } from './serve.ts';
 
-function apart(): { readonly cluster: ReturnType<typeof memoryCluster>; readonly remote: ReadControl } {
+interface Apart {
+  readonly cluster: ReturnType<typeof memoryCluster>;
+  readonly remote: ReadControl;
+  readonly leave: () => void;
+}
+
+function apart(clock = createClock()): Apart {
   const { port1, port2 } = new MessageChannel();
   const cluster = memoryCluster(healthy());
-  answerRemote(cluster, channelOf(port1), createClock());
+  const leave = answerRemote(cluster, channelOf(port1), clock);
   onTestFinished(() => port1.close());
-  return { cluster, remote: remoteControl(channelOf(port2)) };
+  return { cluster, leave, remote: remoteControl(channelOf(port2)) };
 }
 
 test('questions and events cross over as they are', async () => {
@@ -28,6 +34,18 @@ test('questions and events cross over as they are', async () => {
   expect(await remote.guests.mayStart('mine', false)).toMatchObject({ allowed: true });
   cluster.emit({ at: 2, name: 'two', message: 'new' });
   await expect.poll(() => heard).toContain('two');
+});
+
+test('no answer overtakes an event, and the last events are not lost at the end', async () => {
+  const { cluster, remote, leave } = apart({ ...createClock(), after: () => () => {} });
+  const heard: string[] = [];
+  remote.onEvent(({ name }) => heard.push(name));
+  for (const name of ['one', 'two']) cluster.emit({ at: 1, name, message: '' });
+  await remote.status();
+  expect(heard).toEqual(['one', 'two']);
+  cluster.emit({ at: 2, name: 'last', message: '' });
+  leave();
+  await expect.poll(() => heard).toEqual(['one', 'two', 'last']);
 });
 
 test('a crowd that asks the same shares an answer, and none is older than its question', async () => {
