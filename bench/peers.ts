@@ -14,7 +14,7 @@ const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B
 
 Needs root, and installs nothing: a peer that is missing is left out. SIGKILL for a whole node; the other one fences it through
 ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: above 1, Picket is faster. overheadMs: Picket's
-time from kill to start, less the time until the verdict and that of the calls of the fence agent.
+time from its verdict to the start (verdictToStartMs), less that of the calls of the fence agent.
 
   --runs N   how often (5)
   --rows     (all)
@@ -84,11 +84,11 @@ async function compare(services: number, rows: readonly Row[]): Promise<readonly
       const found = figures(peer);
       return [peer.name, { ...found, ratio: Math.round((found.ms.median / ours.ms.median) * 100) / 100 }];
     });
-    const overheadMs = spread((runs.get(picket.name) ?? []).map(({ overhead }) => overhead));
+    const of = (time: keyof Takeover) => spread((runs.get(picket.name) ?? []).map((times) => times[time]));
     return {
       row: picket.name,
       time: row.time,
-      picket: { ...ours, overheadMs },
+      picket: { ...ours, verdictToStartMs: of('verdictToStart'), overheadMs: of('overhead') },
       peers: Object.fromEntries(theirs),
     };
   });

@@ -67,9 +67,10 @@ export function picketContender({
       return {
         ...{ lab: hosts, holder },
         confirmed: async (since) => (await told('fence.succeeded', since)).at,
-        waitedUntil: async (since) =>
-          (await told('peer.dead', since)).at +
-          Number((await told('fence.succeeded', since)).data?.['agentMs']),
+        verdict: async (since) => ({
+          at: (await told('peer.dead', since)).at,
+          agentMs: Number((await told('fence.succeeded', since)).data?.['agentMs']),
+        }),
       };
     },
     end,

@@ -25,15 +25,17 @@ export interface Cluster {
   readonly holder: string;
   /** When the cluster manager of the other node said that the holder is fenced, not before `since`; ms since 1970. */
   confirmed(since: number): Promise<number>;
-  /** When it called the holder dead, plus the time that the calls of the fence agent took; absent where it does not tell. */
-  waitedUntil?(since: number): Promise<number>;
+  /** When it called the holder dead, and how long the calls of the fence agent took; absent where it does not tell. */
+  verdict?(since: number): Promise<{ readonly at: number; readonly agentMs: number }>;
 }
 
 /** All in ms. */
 export interface Takeover {
   readonly killToStart: number;
   readonly fencedToAllStarted: number;
-  /** Kill to start, less the time until the verdict and that of the fence agent. */
+  /** Unlike kill to start, it does not depend on where between two heartbeats the node died. */
+  readonly verdictToStart: number;
+  /** The same, less the time of the fence agent. */
   readonly overhead: number;
 }
 
@@ -132,9 +134,11 @@ async function takeover(name: string, cluster: Cluster, services: number): Promi
     throw new UnsafeStart(
       `STARTED BEFORE THE FENCE: ${name}: kill ${killed}, off ${off?.at}, first start ${first}`,
     );
+  const { at = Number.NaN, agentMs = 0 } = (await cluster.verdict?.(killed)) ?? {};
   return {
     killToStart: first - killed,
     fencedToAllStarted: Math.max(...times) - (await cluster.confirmed(killed)),
-    overhead: first - ((await cluster.waitedUntil?.(killed)) ?? Number.NaN),
+    verdictToStart: first - at,
+    overhead: first - at - agentMs,
   };
 }
