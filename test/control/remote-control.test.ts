@@ -37,7 +37,10 @@ test('questions and events cross over as they are', async () => {
 });
 
 test('no answer overtakes an event, and the last events are not lost at the end', async () => {
-  const { cluster, remote, leave } = apart({ ...createClock(), after: () => () => {} });
+  const clock = createClock();
+  // Only what is due at once happens: the events' own timer sends nothing.
+  const after: typeof clock.after = (delay, work) => (delay > 0 ? () => {} : clock.after(delay, work));
+  const { cluster, remote, leave } = apart({ ...clock, after });
   const heard: string[] = [];
   remote.onEvent(({ name }) => heard.push(name));
   for (const name of ['one', 'two']) cluster.emit({ at: 1, name, message: '' });
