@@ -52,7 +52,7 @@ export const UNSEEN_OFF_MS: Millis = 5_000;
 /** How late a node may come to its turn: clocks, schedulers and BMCs are not exact. */
 export const MARGIN: Millis = 1_000;
 /** The same for the shortest first turn: the view that declares the loss has to be stored within it. */
-const LEAST_MARGIN: Millis = 500;
+const LEAST_MARGIN: Millis = 400;
 
 /** Decides which node goes first: the one that carries more; with equal weights, the one with the lower node id. */
 export function turnOf(self: Contender, peer: Contender): Turn {
@@ -101,7 +101,7 @@ export function untilOthersTurnIsOver(pace: Pace, elapsed: Millis): Millis {
 /** By how much the first turn is shorter: where everything else takes little time, so does coming to it. */
 function savedMs(pace: Pace): Millis {
   if (pace.configured !== 'auto') return 0;
-  return Math.max(0, MARGIN - Math.max(LEAST_MARGIN, pace.skew + landsWithin(pace)));
+  return Math.max(0, MARGIN - Math.max(LEAST_MARGIN, pace.skew, landsWithin(pace)));
 }
 
 /** When the second turn begins at the latest, and how long it and each later one is. */

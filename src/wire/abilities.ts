@@ -1,8 +1,13 @@
 /** Abilities that this version has and not every other one, as sessions and heartbeats announce them. */
 import type { Ability } from './types.ts';
 
-/** Abilities by their numbers in the protocol; 0 means nothing. */
-const ABILITIES: readonly (Ability | undefined)[] = [undefined, 'refuses-unknown', 'short-first-turn'];
+/** Abilities by their numbers in the protocol; 0 means nothing, and 2 is reserved. */
+const ABILITIES: readonly (Ability | undefined)[] = [
+  undefined,
+  'refuses-unknown',
+  undefined,
+  'short-first-turn',
+];
 
 export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown', 'short-first-turn'];
 

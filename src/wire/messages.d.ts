@@ -836,7 +836,7 @@ export namespace picket {
         REFUSES_UNKNOWN = 1,
 
         /** SHORT_FIRST_TURN value */
-        SHORT_FIRST_TURN = 2
+        SHORT_FIRST_TURN = 3
     }
 
     /**

@@ -2210,13 +2210,13 @@ export const picket = $root.picket = (() => {
      * @enum {number}
      * @property {number} NONE=0 NONE value
      * @property {number} REFUSES_UNKNOWN=1 REFUSES_UNKNOWN value
-     * @property {number} SHORT_FIRST_TURN=2 SHORT_FIRST_TURN value
+     * @property {number} SHORT_FIRST_TURN=3 SHORT_FIRST_TURN value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
         values[valuesById[0] = "NONE"] = 0;
         values[valuesById[1] = "REFUSES_UNKNOWN"] = 1;
-        values[valuesById[2] = "SHORT_FIRST_TURN"] = 2;
+        values[valuesById[3] = "SHORT_FIRST_TURN"] = 3;
         return values;
     })();
 

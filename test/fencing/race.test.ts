@@ -56,7 +56,9 @@ describe('a node waits', () => {
     ['for three when the other may not know its own either', {}, 'last', false, 0, 10_500],
     ['as the file says', { configured: 7_000 }, 'second', false, 0, 7_000],
     ['not at all where the file says so', { configured: 0 }, 'second', false, 0, 0],
-    ['less than a second where all is quick', QUICK, 'second', false, 0, 930],
+    ['less than a second where all is quick', QUICK, 'second', false, 0, 830],
+    ["the power's time only once while that is short", { ...QUICK, offMs: 190 }, 'second', false, 0, 990],
+    ['with a whole margin where the power is slow', { ...QUICK, offMs: 2_000 }, 'second', false, 0, 3_400],
     [
       'as long as an older version needs to come to its turn',
       { ...QUICK, peerIsQuick: false },
@@ -113,8 +115,9 @@ test('whatever both believe of themselves, whenever each comes to it: one shot l
     { ...PACE, skew: 400, deadtime: 1_500, asksPings: true },
     { ...PACE, configured: 30_000 },
     { ...PACE, ...QUICK },
+    { ...PACE, ...QUICK, offMs: 700 },
   ];
-  const late = [0, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 27_500, 55_000, 60_000];
+  const late = [0, 400, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 27_500, 55_000, 60_000];
   // Two that take themselves for the same would need two different ledgers; see cluster/fencing/race-weights.ts.
   let pairs = 0;
   for (const pace of paces)
