@@ -44,9 +44,23 @@ export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: strin
       if (!running && driverFacts(name).timeout !== timeout) await setTimeoutOf(commands, device, timeout);
       const fd = openDevice(device);
       const facts = driverFacts(name);
-      return hold(fd, device, { ...facts, timeout: facts.timeout ?? timeout, isFile: false });
+      return fedOnce(
+        hold(fd, device, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }),
+        running,
+      );
     },
   };
+}
+
+/** ipmi_watchdog is opened without a word to the BMC: only a feeding starts its timer, and shows that the BMC answers. */
+function fedOnce(watchdog: Watchdog, running: boolean): Watchdog {
+  try {
+    watchdog.feed();
+    return watchdog;
+  } catch (error) {
+    watchdog.close(!running);
+    throw error;
+  }
 }
 
 /** Kind of the watchdog. A plain file under /dev is refused: a redirection left it there while no driver was loaded. */

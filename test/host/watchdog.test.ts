@@ -96,3 +96,7 @@ it("a BMC's watchdog that is told to do nothing is refused", async () => {
   await writeFile(action, 'none\n');
   expect(() => refuseIdle('watchdog', folder)).toThrow('load it with action=reset');
 });
+
+it('a device that can be opened and takes no feeding, as that of a BMC that is down, is not armed', async () => {
+  await expect(watchdogs.open('/dev/full', 10_000, true)).rejects.toThrow('feed the watchdog /dev/full');
+});

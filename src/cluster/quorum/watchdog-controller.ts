@@ -369,7 +369,7 @@ const WAYS_OUT: Readonly<Record<string, string>> = {
   EBUSY:
     '; another program holds it, most likely systemd: set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or end watchdog, sbd, wd_keepalive)',
   ENOENT:
-    '; load the driver of its hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), or softdog',
+    '; load the driver of its hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for that of a BMC, or softdog',
   ENODEV: '; its driver finds no hardware',
   EACCES: '; picketd must run as root',
   ENOTTY: '; name the device of a watchdog driver',
