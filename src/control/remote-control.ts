@@ -97,6 +97,8 @@ export function remoteControl(channel: Channel): ReadControl {
   const open = new Map<number, PromiseWithResolvers<unknown>>();
   let last = 0;
   channel.receive((message) => {
+    // The threads have words of their own on this channel.
+    if (typeof message !== 'object') return;
     const told = message as Told;
     if ('events' in told) {
       for (const event of told.events) for (const listener of listeners) listener(event);

@@ -30,5 +30,6 @@ test('a socket that can not be made leaves no threads behind, and is there as so
   const client = createControlClient(socketPath);
   await expect.poll(() => client.status().catch(() => undefined), { timeout: 30_000 }).toEqual(healthy());
   await thread.close();
+  expect(readdirSync(folder)).toEqual([]);
   await expect(client.status()).rejects.toThrow('picketd is not running');
 });
