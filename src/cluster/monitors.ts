@@ -53,7 +53,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { createLifeSign, type LifeSign } from './life-sign.ts';
-import { prepareTakeover } from './takeover.ts';
+import { createTakeoverPreparation } from './takeover.ts';
 
 export interface WatchesDeps {
   readonly self: NodeId;
@@ -291,11 +291,18 @@ export function createWatches(deps: WatchesDeps): Watches {
     devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
   }
 
+  const prepareTakeover = createTakeoverPreparation(ports);
+
   function prepareFor(peer: NodeId): void {
     checkDevices(peer);
     const view = deps.membership().agreement.activeView;
-    if (view !== undefined && deps.membership().held(peer) === undefined)
-      void prepareTakeover(ports, { config: config(), ledger: ledger(), view, self, peer });
+    if (view === undefined || deps.membership().held(peer) !== undefined) return;
+    const peers = deps.membership().peers();
+    const silent = peers.filter(({ state }) => state !== 'up').map(({ id }) => id);
+    // It only saves time: no mistake in it may end the daemon right before a failover.
+    prepareTakeover({ config: config(), ledger: ledger(), view, self, peer, silent }).catch(
+      (error: unknown) => ports.log.warn({ error }, 'the takeover could not be prepared'),
+    );
   }
 
   /** A device that has just fenced a node works: what stands against it is out of date. */

@@ -16,7 +16,10 @@ export interface Takeover {
   readonly ledger: Ledger;
   readonly view: View;
   readonly self: NodeId;
+  /** The peer that has just become late. */
   readonly peer: NodeId;
+  /** All peers that are late or dead. */
+  readonly silent: readonly NodeId[];
 }
 
 interface TakeoverPorts {
@@ -33,19 +36,36 @@ const MOST_PLAYED = 16;
 /** Times that all is played: V8 begins to learn about a function only after some calls. */
 const ROUNDS = 8;
 const NOTHING: Command = { file: '/bin/true', args: [], env: { LC_ALL: 'C' }, timeout: 1_000 };
+/** Time for which code that has run stays quick: a link that flaps, or many late peers, must not keep this node busy. */
+const PLAY_EVERY_MS: Millis = 60_000;
 
-/** Has a process made for each resource that this node may have to start, and plays what will be decided. Changes nothing. */
-export async function prepareTakeover({ commands, clock }: TakeoverPorts, takeover: Takeover): Promise<void> {
-  const { config, ledger, view, peer } = takeover;
-  if (commands.prepare === undefined || !view.members.some(({ id }) => id === peer)) return;
-  const carried = config.services.filter(({ id }) => serviceEntry(ledger, id)?.owner === peer);
-  const share = Math.ceil(carried.flatMap(startOrder).length / (view.members.length - 1));
-  void commands.prepare(ROUNDS + FOR_THE_FENCE + share, config.heartbeat.deadtime + FENCE_MS);
-  const small = withOnly(takeover, carried.slice(0, MOST_PLAYED));
+/** The function has a process made for each resource that this node may have to start, and plays what will be decided. It changes nothing. */
+export function createTakeoverPreparation(ports: TakeoverPorts): (takeover: Takeover) => Promise<void> {
+  const { commands, clock } = ports;
+  let playedAt: Millis = -Infinity;
+  return async (takeover) => {
+    const { config, ledger, view, peer, silent } = takeover;
+    const members = view.members.map(({ id }) => id);
+    if (commands.prepare === undefined || !members.includes(peer)) return;
+    const missed = members.filter((id) => id === peer || silent.includes(id));
+    const carried = config.services.filter(({ id }) => missed.includes(serviceEntry(ledger, id)?.owner ?? 0));
+    const share = Math.ceil(carried.flatMap(startOrder).length / (members.length - missed.length));
+    void commands.prepare(
+      ROUNDS + FOR_THE_FENCE * missed.length + share,
+      config.heartbeat.deadtime + FENCE_MS,
+    );
+    if (clock.now() - playedAt < PLAY_EVERY_MS) return;
+    playedAt = clock.now();
+    const its = carried.filter(({ id }) => serviceEntry(ledger, id)?.owner === peer);
+    await rehearse(ports, withOnly(takeover, its.slice(0, MOST_PLAYED)));
+  };
+}
+
+async function rehearse({ commands, clock }: TakeoverPorts, takeover: Takeover): Promise<void> {
   for (let round = 0; round < ROUNDS; round += 1) {
-    rehearseLoss(small, clock.wall());
+    rehearseLoss(takeover, clock.wall());
     await rehearseFence(clock);
-    for (const service of small.config.services) rehearseStart(service, small, clock.wall());
+    for (const service of takeover.config.services) rehearseStart(service, takeover, clock.wall());
     await commands.run(NOTHING);
   }
 }
