@@ -83,7 +83,7 @@ async function restart(): Promise<void> {
   if (daemon === undefined || (busy && !terminated)) return;
   busy = true;
   await daemon.restart();
-  startAgain();
+  await startAgain();
 }
 
 /** `picket reboot`. If the host stays up, the daemon starts again, brings the node back, and tells the others why. */
@@ -92,13 +92,14 @@ async function reboot(): Promise<void> {
   busy = true;
   const outcome = await daemon.reboot();
   if (outcome.kind === 'reboots') process.exit(0);
-  if (outcome.kind === 'failed') startAgain({ [NOT_REBOOTED]: outcome.why });
+  if (outcome.kind === 'failed') await startAgain({ [NOT_REBOOTED]: outcome.why });
   busy = false;
   if (terminated) await terminate();
 }
 
 /** Runs the program again in place of this process. */
-function startAgain(more: Readonly<Record<string, string>> = {}): never {
+async function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
+  await host.commands.dismiss?.();
   const { execPath, execArgv, argv, env } = process;
   const told = terminated ? { [TERMINATED]: '1' } : {};
   process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...told });

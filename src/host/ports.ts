@@ -175,6 +175,8 @@ export interface Commands {
    * they are there; never rejects.
    */
   prepare?(count: number, duration: Millis): Promise<void>;
+  /** Ends those of them that are left, and resolves when they are gone: a program that takes this one's place would not reap them. */
+  dismiss?(): Promise<void>;
   /** Whether exactly that process (not a later one with its pid) is alive and not a zombie. */
   alive(process: ProcessId): boolean;
   /** Whether any process of its group, the leader or one it left behind, still lives (zombies do not count). */

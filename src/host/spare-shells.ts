@@ -6,6 +6,7 @@
  */
 import { type Output, openOutput } from '#src/host/capture.ts';
 import type { Millis, Program } from '#src/host/ports.ts';
+import { signalGroup } from '#src/host/process-table.ts';
 import { type Spawned, spawnLauncher } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
@@ -17,6 +18,8 @@ export interface Begun {
 export interface SpareShells {
   /** See Commands.prepare. */
   prepare(count: number, duration: Millis): Promise<void>;
+  /** See Commands.dismiss. */
+  dismiss(): Promise<void>;
   /** Has a spare shell become the program. Undefined when there is none, or a shell can't start it as it is meant. */
   become(program: Program, streams: Streams): Begun | undefined;
 }
@@ -84,6 +87,18 @@ export function createSpareShells(): SpareShells {
       timer = setTimeout(dismissAll, duration).unref();
       making ??= make();
       return making;
+    },
+    async dismiss() {
+      missing = 0;
+      await making;
+      const children = [...spare].map(({ child }) => child);
+      dismissAll();
+      for (const child of children) {
+        child.ref();
+        // One that somebody has stopped would not see the end of its input.
+        signalGroup(child.process, 'SIGKILL');
+      }
+      await Promise.all(children.map(({ exit }) => exit));
     },
     become(program, streams) {
       const [one] = spare;

@@ -121,6 +121,14 @@ describe('processes that nobody needs', () => {
     await until('they have ended', () => spares().length === 0);
   });
 
+  it('leave no zombie behind when they are dismissed, also one that is stopped', async () => {
+    await commands.prepare?.(3, timeout);
+    const before = spares();
+    process.kill(before[0] ?? Number.NaN, 'SIGSTOP');
+    await commands.dismiss?.();
+    expect(before.map((pid) => existsSync(`/proc/${pid}`))).toEqual([false, false, false]);
+  });
+
   it('are not used once somebody has killed them', async () => {
     await commands.prepare?.(1, timeout);
     const [pid = Number.NaN] = spares();
