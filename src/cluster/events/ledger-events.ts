@@ -63,12 +63,13 @@ export function ledgerEvents(
     if (key.startsWith('node:')) return 0;
     return key.startsWith('fence:') || isDirectiveKey(key) || letInNode(key) !== undefined ? 1 : 2;
   };
+  const takenOver = takeoversIn(after);
   return changed
     .toSorted((a, b) => order(a.key) - order(b.key))
     .flatMap(({ key, value }) => {
       const old = before.get(key)?.value ?? undefined;
       if (isServiceKey(key))
-        return serviceEvents(key, readEntry(old), readEntry(value) as ServiceEntry, after, nodeName);
+        return serviceEvents(key, readEntry(old), readEntry(value) as ServiceEntry, takenOver, nodeName);
       if (key.startsWith('node:'))
         return nodeEvents(Number(key.slice(5)), old as NodeRecord, value as NodeRecord, after, nodeName);
       if (key.startsWith('fence:'))
@@ -129,7 +130,7 @@ function serviceEvents(
   service: string,
   old: ServiceEntry | undefined,
   entry: ServiceEntry,
-  after: Ledger,
+  takenOver: ReturnType<typeof takeoversIn>,
   nodeName: (id: NodeId) => string,
 ): readonly EventFields[] {
   const events: EventFields[] = [];
@@ -140,8 +141,7 @@ function serviceEvents(
   const parts = partsEvent(service, old, entry, nodeName);
   if (parts !== undefined) events.push(parts);
   if (old?.state === entry.state && old.owner === entry.owner) return events;
-  const failover =
-    entry.state === 'starting' || entry.state === 'started' ? takenOver(entry, after) : undefined;
+  const failover = entry.state === 'starting' || entry.state === 'started' ? takenOver(entry) : undefined;
   const state = stateText(entry, nodeName);
   const rgmanager = numberedLine(service, entry);
   events.push({
@@ -179,9 +179,16 @@ function partsEvent(
     : { ...about, name: 'service.partial', message: `${service} runs without ${down}`, data: { partial } };
 }
 
-/** Failover that brought the service here: the last fence of its last owner, until the service is moved again. */
-function takenOver(entry: ServiceEntry, ledger: Ledger): string | undefined {
-  if (entry.lastOwner === 0 || entry.lastOwner === entry.owner) return undefined;
-  const { standing } = (ledger.get(`node:${entry.lastOwner}`)?.value ?? {}) as Partial<NodeRecord>;
-  return standing === 'fenced' ? failoverOf(entry.lastOwner, ledger) : undefined;
+/**
+ * Tells the failover that brought a service to its node: the last fence of its last owner, until the service is moved again. It is
+ * looked up once for each node, as that goes through the whole ledger.
+ */
+function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefined {
+  const found = new Map<NodeId, string | undefined>();
+  return ({ lastOwner, owner }) => {
+    if (lastOwner === 0 || lastOwner === owner) return undefined;
+    const { standing } = (ledger.get(`node:${lastOwner}`)?.value ?? {}) as Partial<NodeRecord>;
+    if (standing === 'fenced' && !found.has(lastOwner)) found.set(lastOwner, failoverOf(lastOwner, ledger));
+    return found.get(lastOwner);
+  };
 }
