@@ -152,7 +152,13 @@ function hold(fd: number, device: string, facts: Facts): Watchdog {
       try {
         writeSync(fd, FEED);
       } catch (error) {
-        throw hostError(error, `feed the watchdog ${device}`);
+        const failure = hostError(error, `feed the watchdog ${device}`);
+        // ipmi_watchdog has this one error for whatever its BMC refuses.
+        if (!facts.isBmc || failure.code !== 'EINVAL') throw failure;
+        throw new HostError(
+          failure.code,
+          `the BMC of this host takes no feeding of ${device}: dmesg says why`,
+        );
       }
     },
     close(disarm) {
