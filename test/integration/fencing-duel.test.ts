@@ -66,6 +66,15 @@ async function play(duel: Duel, rounds: number, late: number): Promise<readonly 
   return survivors;
 }
 
+/** Power that goes at once makes the turns as short as they get: too short for a machine that runs all tests meanwhile. */
+const SHORTEST_TURNS = {
+  ...IPMI,
+  delay: 'as short as it gets',
+  fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
+  rounds: 20,
+  late: 0,
+};
+
 // Side by side: most of the time they wait, and a machine that is not idle is what they will meet.
 test.skipIf(missing).concurrent.each([
   {
@@ -89,6 +98,7 @@ test.skipIf(missing).concurrent.each([
     rounds: thorough ? 10 : 3,
     late: 0,
   },
+  ...(thorough ? [SHORTEST_TURNS] : []),
 ])(
   '$rounds times, fence_delay $delay, $agent: exactly one survives',
   {

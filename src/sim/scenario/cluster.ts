@@ -26,6 +26,8 @@ const KEEPALIVES: readonly Millis[] = [500, 700, 1_000];
 /** Number of nodes from which on the keepalive is long: so many send enough heartbeats as it is. */
 const LARGE = 5;
 const LARGE_KEEPALIVE: Millis = 1_000;
+/** Keepalive of some clusters of two: only with such a one is the first turn of their race a short one. */
+const SHORT_KEEPALIVE: Millis = 200;
 const SERVICES = ['web', 'db', 'mail', 'dns', 'ldap', 'nfs'];
 const RECOVERIES = ['restart', 'restart', 'relocate', 'disable', 'restart-disable'];
 
@@ -62,16 +64,18 @@ export function randomCluster(dice: Dice, nodes = dice.pick(SIZES)): RandomClust
   const last = dice.fork();
   const relations = randomRelations(last, services);
   const limit = last.chance(0.1) ? ` fence_loop_limit="${last.pick([0, 1, 2])}"` : '';
+  const pace = nodes === 2 && last.chance(0.1) ? SHORT_KEEPALIVE : keepalive;
   const related = lines
     .flatMap((line) => relate(line, relations))
-    .map((line) => line.replace('<fence_daemon', `<fence_daemon${limit}`));
+    .map((line) => line.replace('<fence_daemon', `<fence_daemon${limit}`))
+    .map((line) => line.replace(/keepalive="\w+"/, `keepalive="${pace}ms"`));
   const names = services.map((name) => `service:${name}`);
   return {
     xml: `${related.join('\n')}\n`,
     nodes: ids,
     links,
     services: names,
-    keepalive,
+    keepalive: pace,
     deadtime,
     witness,
     ping,
