@@ -28,8 +28,10 @@ export interface BmcPlace {
 }
 
 export interface SmallBmcChoice {
-  /** Timeout with which a feeding arms its watchdog: that of <watchdog> in cluster.xml. */
-  readonly watchdogMs: number;
+  /** Timeout with which a feeding by its file arms its watchdog: that of <watchdog> in cluster.xml. */
+  readonly watchdogMs?: number;
+  /** See SmallBmcOptions. */
+  readonly hostSocket?: string;
 }
 
 /** The node's /dev/watchdog, where its BMC is the small one. */
@@ -83,6 +85,7 @@ async function prepareSmallBmc(
     watchdogFile: watchdogFile(place),
     ...small,
   };
+  if (small?.hostSocket !== undefined) await rm(small.hostSocket, { force: true });
   await writeFile(`${folder}/settings.json`, JSON.stringify(settings));
   return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${folder}/settings.json`];
 }

@@ -8,14 +8,14 @@ import { spawn } from 'node:child_process';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { type BmcPlace, ipmitool, startBmc } from '#test/lab/bmc.ts';
+import { type BmcPlace, ipmitool, startBmc, stopBmc } from '#test/lab/bmc.ts';
 import { applyFaults, type Fault } from '#test/lab/faults.ts';
 import { installPicket } from '#test/lab/install.ts';
 import { bmcAddress, type NetworkName, nodeAddress } from '#test/lab/network.ts';
 import { must, type RunOptions, type RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 import { obtainImage } from './image/image.ts';
-import { type Hardware, makeMachine } from './machine.ts';
+import { bmcSocket, type Hardware, makeMachine } from './machine.ts';
 import { buildVmNetwork, cable } from './network.ts';
 import { followQmp, type QmpEvents } from './qmp.ts';
 import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
@@ -55,6 +55,8 @@ export interface VmLab {
   orders(node: string): Promise<readonly { readonly at: number; readonly order: string }[]>;
   /** A stuck BMC acknowledges orders and does nothing. */
   setStuck(node: string, stuck: boolean): Promise<void>;
+  /** The host's BMC answers nobody any more, its own host included. */
+  stopBmc(node: string): Promise<void>;
   /** Pulls one cable at the switch: the host sees its link go down. */
   cut(node: string, network: NetworkName): Promise<void>;
   /** Plugs it in again. */
@@ -120,7 +122,8 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     for (const place of places.values()) {
       const own = { ...keys, ...files(place.node) };
       await makeMachine(place, { image, program: `${folder}/picket`, files: own, hardware });
-      await startBmc(place, password);
+      const small = hardware.bmcWatchdog ? { hostSocket: bmcSocket(place) } : undefined;
+      await startBmc({ ...place, small }, password);
     }
   } catch (error) {
     await destroy();
@@ -208,6 +211,7 @@ function assemble({ folder, prefix, password, places, destroy }: Parts): VmLab {
     },
     setStuck: (node, stuck) =>
       stuck ? writeFile(own(node, 'stuck'), '') : rm(own(node, 'stuck'), { force: true }),
+    stopBmc: (node) => stopBmc(place(node)),
     cut: (node, network) => link(node, network, 'down'),
     heal: (node, network) => link(node, network, 'up'),
     setFaults: (faults) => applyFaults(prefix, faults),

@@ -31,6 +31,8 @@ export interface Hardware {
   readonly guests?: boolean;
   /** Whether Xen runs beneath the host's kernel. Default not. */
   readonly xen?: boolean;
+  /** Whether the host's watchdog is that of its BMC, which its kernel reaches by KCS. Default a chip of its own, and no way to the BMC. */
+  readonly bmcWatchdog?: boolean;
 }
 
 const DISK_MIB = 64;
@@ -41,6 +43,9 @@ const TRANSLATIONS_MIB = 128;
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
 
+/** Where the host's BMC listens for it; see Hardware.bmcWatchdog. */
+export const bmcSocket = (place: MachinePlace): string => own(place, 'bmc.sock');
+
 const disksOf = ({ disks = [64] }: Hardware) => disks.map((size, index) => ({ name: `drbd${index}`, size }));
 
 /** Never KVM: the laboratory also runs where there is none, or none that works. */
@@ -48,7 +53,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const { lab, node, index } = place;
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
-  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'} quiet panic=5 mitigations=off net.ifnames=0 systemd.show_status=0 systemd.hostname=${node} systemd.machine_id=${machineId}`;
+  const bmc = hardware.bmcWatchdog ? ' systemd.wants=lab-bmc.service' : '';
+  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off net.ifnames=0 systemd.show_status=0 systemd.hostname=${node} systemd.machine_id=${machineId}`;
   const drive = (id: string, file: string, more = ''): readonly string[] => [
     ...['-drive', `if=none,id=${id},file=${file},format=raw${more}`],
     ...['-device', `virtio-blk-pci,drive=${id}`],
@@ -75,7 +81,15 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
       ...['-netdev', `tap,id=${name},ifname=${cable(name, node)},script=no,downscript=no`],
       ...['-device', `virtio-net-pci,netdev=${name},mac=${macAddress(name, index)},romfile=`],
     ]),
-    ...['-device', 'virtio-rng-pci', '-device', 'i6300esb', '-action', 'watchdog=reset'],
+    ...['-device', 'virtio-rng-pci'],
+    ...(hardware.bmcWatchdog ? bmcOnBoard(place) : ['-device', 'i6300esb', '-action', 'watchdog=reset']),
+  ];
+}
+
+function bmcOnBoard(place: MachinePlace): readonly string[] {
+  return [
+    ...['-chardev', `socket,id=ipmi,path=${bmcSocket(place)},reconnect=1`],
+    ...['-device', 'ipmi-bmc-extern,id=bmc,chardev=ipmi', '-device', 'isa-ipmi-kcs,bmc=bmc,irq=0'],
   ];
 }
 

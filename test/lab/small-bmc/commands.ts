@@ -11,12 +11,13 @@ export interface Parts {
 }
 
 type Reply = readonly number[];
+type Asker = Pick<Session, 'level' | 'login'>;
 type Command = readonly [
   level: number,
-  answer: (parts: Parts, data: Buffer, session: Session) => Reply | Promise<Reply>,
+  answer: (parts: Parts, data: Buffer, session: Asker) => Reply | Promise<Reply>,
 ];
 
-const [USER, OPERATOR] = [2, 3];
+const [USER, OPERATOR, ADMINISTRATOR] = [2, 3, 4];
 const CHANNEL = 1;
 const CONTROLS = [['power 0'], ['power 1'], ['power 0', 'power 1'], ['reset 1']];
 
@@ -38,7 +39,7 @@ export async function control(
   return [0];
 }
 
-function setPrivilege(_: Parts, [level = 0]: Buffer, session: Session): Reply {
+function setPrivilege(_: Parts, [level = 0]: Buffer, session: Asker): Reply {
   if (level > (session.login?.asked ?? 0)) return [0x81];
   if (level !== 0) session.level = level;
   return [0, session.level];
@@ -50,7 +51,7 @@ function setWatchdog({ watchdog }: Parts, data: Buffer): Reply {
   return [0];
 }
 
-function sessionInfo({ access, sessions }: Parts, _: Buffer, { login, level }: Session): Reply {
+function sessionInfo({ access, sessions }: Parts, _: Buffer, { login, level }: Asker): Reply {
   const user = 2 + access.users.findIndex(({ name }) => name === login?.user.name);
   return [0, 1, access.slots, sessions.all.size, user, level, 0x10 | CHANNEL];
 }
@@ -110,13 +111,26 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 
 /** Name of the command in a request, as COMMANDS has it. */
 export function commandOf(request: Buffer): string {
-  return `${request.readUInt8(1) >> 2} 0x${request.toString('hex', 5, 6)}`;
+  return nameOf(request.readUInt8(1) >> 2, request.readUInt8(5));
 }
 
-export async function answer(parts: Parts, request: Buffer, session: Session): Promise<Reply> {
-  const [level, command] = COMMANDS[commandOf(request)] ?? [];
+function nameOf(netFn: number, command: number): string {
+  return `${netFn} 0x${command.toString(16).padStart(2, '0')}`;
+}
+
+export function answer(parts: Parts, request: Buffer, session: Asker): Promise<Reply> {
+  return carryOut(parts, commandOf(request), request.subarray(6, -1), session);
+}
+
+/** The BMC's own host needs no session, and may do everything. */
+export function answerHost(parts: Parts, netFn: number, command: number, data: Buffer): Promise<Reply> {
+  return carryOut(parts, nameOf(netFn, command), data, { level: ADMINISTRATOR });
+}
+
+async function carryOut(parts: Parts, name: string, data: Buffer, asker: Asker): Promise<Reply> {
+  const [level, command] = COMMANDS[name] ?? [];
   if (level === undefined || command === undefined) return [0xc1];
-  return session.level < level ? [0xd4] : command(parts, request.subarray(6, -1), session);
+  return asker.level < level ? [0xd4] : command(parts, data, asker);
 }
 
 /** The message that carries a reply to that request. */

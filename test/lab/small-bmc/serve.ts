@@ -4,8 +4,9 @@
  */
 import { createSocket } from 'node:dgram';
 import type { Chassis } from './chassis.ts';
-import { answer, capabilities, commandOf, control, type Parts, response } from './commands.ts';
+import { answer, answerHost, capabilities, commandOf, control, type Parts, response } from './commands.ts';
 import { type Access, createSessions } from './sessions.ts';
+import { serveSystemInterface } from './system-interface.ts';
 import { createWatchdogTimer, drive, followDevice } from './watchdog.ts';
 
 export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Access, 'users'>> {
@@ -17,6 +18,8 @@ export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Acc
   readonly watchdogFile?: string;
   /** Timeout with which a feeding arms the watchdog, as a file can't be told one. Default a minute. */
   readonly watchdogMs?: number;
+  /** Unix socket on which a machine of QEMU reaches it as its own BMC. */
+  readonly hostSocket?: string;
 }
 
 export interface SmallBmc {
@@ -36,7 +39,7 @@ export interface SmallBmc {
 const ON_EXPIRY = [undefined, 3, 0, 2];
 
 export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc> {
-  const { chassis, host = '127.0.0.1', port = 0, watchdogFile, watchdogMs = 60_000 } = options;
+  const { chassis, host = '127.0.0.1', port = 0, watchdogFile, watchdogMs = 60_000, hostSocket } = options;
   const guid = Buffer.from('a123456789abcdefa123456789000002', 'hex');
   const access: Access = { suites: [3, 17], kg: undefined, slots: 4, guid, ...options };
   const sessions = createSessions(access);
@@ -81,6 +84,10 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
     watchdogFile === undefined
       ? undefined
       : followDevice(watchdogFile, (what) => drive(watchdog, watchdogMs, what));
+  const inBand =
+    hostSocket === undefined
+      ? undefined
+      : serveSystemInterface(hostSocket, (...request) => answerHost(parts, ...request));
   await new Promise<void>((bound) => socket.bind(port, host, bound));
   return {
     port: socket.address().port,
@@ -91,6 +98,7 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
     close() {
       open = false;
       unfollow?.();
+      inBand?.close();
       watchdog.stop();
       return new Promise((closed) => socket.close(closed));
     },

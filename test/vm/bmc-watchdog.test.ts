@@ -1,0 +1,148 @@
+/** The watchdog of a BMC, fed through the kernel's own ipmi_watchdog and read over the network: docs/fencing.md, "Not waiting for a dead node". */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import { BMC_USER } from '#test/lab/bmc.ts';
+import { followEvents } from '#test/lab/control.ts';
+import { partition } from '#test/lab/faults.ts';
+import { until } from '#test/lab/until.ts';
+import {
+  boot,
+  createVmCluster,
+  lastConsoles,
+  ownerOf,
+  PASSWORD,
+  PATIENCE_MS,
+  startPicket,
+  statusWhen,
+  together,
+} from './cluster.ts';
+import type { VmLab } from './lab.ts';
+
+const TIMEOUT_S = 90;
+/** Time to read an event that is past. */
+const PAST_MS = 60_000;
+/** n2 carries more, so n1 is the second in their race, until it has taken over. */
+const RM = `  <rm>
+    <failoverdomains>
+      <failoverdomain name="prefer-n2" ordered="1">
+        <failoverdomainnode name="n2" priority="1"/><failoverdomainnode name="n1" priority="2"/>
+      </failoverdomain>
+    </failoverdomains>
+    <service name="web" domain="prefer-n2">
+      <process name="web" command="/bin/sleep 1000000"/>
+    </service>
+  </rm>`;
+const LOAD_DRIVER =
+  'echo ipmi_watchdog >/etc/modules-load.d/ipmi-watchdog.conf; modprobe ipmi_watchdog; sync';
+
+let lab: VmLab;
+let boots: Record<string, string>;
+
+beforeAll(async () => {
+  const more = `<watchdog timeout="${TIMEOUT_S}s"/>`;
+  lab = await createVmCluster({ rm: RM, more, agent: 'fence_ipmi', bmcWatchdog: true, later: true });
+  boots = { ...(await boot(lab)) };
+  for (const node of lab.nodes) await lab.must(node, ['sh', '-ec', LOAD_DRIVER]);
+  await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
+  await together(lab);
+  await statusWhen(lab, 'n1', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
+});
+afterAll(async () => lab?.destroy());
+
+async function eventOf(
+  node: string,
+  wanted: string,
+  since = 0,
+  deadline = PATIENCE_MS,
+): Promise<ClusterEvent> {
+  const events = followEvents(lab.socket(node));
+  try {
+    return await events.wait(wanted, ({ name, at }) => name === wanted && at >= since, deadline);
+  } finally {
+    events.close();
+  }
+}
+
+/** What ipmitool on the other host reads of that one's timer. */
+function timerOf(node: string): Promise<string> {
+  const way = ['-I', 'lanplus', '-C', '3', '-H', lab.bmcAddress(node), '-U', BMC_USER, '-E'];
+  const script = 'read -r IPMI_PASSWORD; export IPMI_PASSWORD; exec ipmitool "$@" mc watchdog get';
+  return lab.must(node === 'n1' ? 'n2' : 'n1', ['sh', '-c', script, 'sh', ...way], {
+    input: `${PASSWORD}\n`,
+  });
+}
+
+async function comesBack(node: string): Promise<void> {
+  boots[node] = await lab.reach(node, boots[node]);
+  await together(lab);
+}
+
+test('the daemon arms it with the timeout of cluster.xml, and the other host can read it', async () => {
+  expect((await eventOf('n2', 'watchdog.armed')).data).toEqual({
+    identity: 'IPMI',
+    timeout: TIMEOUT_S * 1_000,
+  });
+  const timer = await timerOf('n2');
+  expect(timer).toMatch(/SMS\/OS.*Started\/Running.*Hard Reset/s);
+  expect(timer).toMatch(new RegExp(`Initial Countdown: +${TIMEOUT_S}\\.0 sec`));
+});
+
+test('a restart of the daemon leaves it running', async () => {
+  const since = Date.now();
+  await lab.must('n2', ['systemctl', 'restart', 'picket'], { timeout: PATIENCE_MS });
+  expect((await eventOf('n2', 'watchdog.armed', since)).data).toMatchObject({ identity: 'IPMI' });
+  await together(lab);
+  expect(await timerOf('n2')).toContain('Started/Running');
+  expect(await lab.orders('n2')).toEqual([]);
+});
+
+test('the host that carries less does not wait for the turn of a dead one', async () => {
+  const killed = await lab.kill('n2');
+  await eventOf('n1', 'fence.succeeded');
+  const skipped = await eventOf('n1', 'fence.delay-skipped', 0, PAST_MS);
+  const dead = await eventOf('n1', 'peer.dead', killed);
+  await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
+  const [off] = await lab.orders('n2');
+  expect(off?.order).toBe('set power 0');
+  console.log(
+    `figure: the turn was skipped ${skipped.at - dead.at} ms after the verdict: ${skipped.message}`,
+  );
+  await comesBack('n2');
+  expect(await timerOf('n2')).toContain('Started/Running');
+});
+
+test('when both live and feed, the host that carries more goes first', async () => {
+  await lab.setFaults(partition(['n1'], ['n2']));
+  const told = (await lab.orders('n2')).length;
+  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[told], PATIENCE_MS);
+  expect(off.order).toBe('set power 0');
+  await lab.setFaults([]);
+  await comesBack('n2');
+  expect(await lab.orders('n1')).toEqual([]);
+});
+
+test('a daemon that has given everything away stops it when it ends', async () => {
+  await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
+  expect(await timerOf('n2')).toMatch(/Watchdog Timer Is: +Stopped/);
+  await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
+  await together(lab);
+});
+
+test('a host whose own BMC is gone says so, and fences the other one all the same', async () => {
+  const since = Date.now();
+  await lab.stopBmc('n1');
+  const failed = await eventOf('n1', 'watchdog.failed', since);
+  expect(failed.message).toContain('the BMC of this host takes no feeding');
+  // Until its timer has run out it looks dead to the other host, and lets that one go first.
+  const hasRunOut = async () => Date.now() > failed.at + TIMEOUT_S * 1_000 || undefined;
+  await until('the end of its timer', hasRunOut, PATIENCE_MS);
+  const killed = await lab.kill('n2');
+  const fenced = await eventOf('n1', 'fence.succeeded', killed);
+  console.log(`figure: fenced ${fenced.at - killed} ms after the death`);
+  await statusWhen(lab, 'n1', 'a warning', (status) =>
+    JSON.stringify(status).includes('watchdog is not armed'),
+  );
+});
