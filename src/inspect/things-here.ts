@@ -14,7 +14,8 @@ import type { Finding, Wanted } from './wanted.ts';
 const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
 const OCF_AGENTS = '/usr/lib/ocf/resource.d';
-const NO_WATCHDOG = 'modprobe softdog makes /dev/watchdog, where there is none of hardware';
+const NO_WATCHDOG =
+  'modprobe ipmi_watchdog makes /dev/watchdog on a host with a BMC, modprobe softdog on one without any; name it in /etc/modules-load.d, too';
 
 /** Looks for all of them at once; what does not answer in time has no finding, except for storage. Never rejects. */
 export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]): Promise<readonly Finding[]> {
