@@ -14,8 +14,8 @@ export interface BmcTimer {
   readonly remainingMs: Millis;
 }
 
-/** Reads the timer of a node's BMC; undefined when none runs, or it can't be read. Never rejects. */
-export type ReadBmcTimer = (node: NodeConfig, cancel: AbortSignal) => Promise<BmcTimer | undefined>;
+/** Reads the timer of a node's BMC; words for why not, when none runs or it can't be read. Never rejects. */
+export type ReadBmcTimer = (node: NodeConfig, cancel: AbortSignal) => Promise<BmcTimer | string>;
 
 export interface PeerSilence {
   /** When its last heartbeat came, ms ago. */

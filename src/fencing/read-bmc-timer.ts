@@ -11,8 +11,10 @@ const BY_THE_SYSTEM = 4;
 export function bmcTimerReader(ports: AgentPorts): ReadBmcTimer {
   return async (node, cancel) => {
     const bmc = fenceDevices(node).find(({ device }) => device.agent === IPMI_AGENT);
-    const reading = bmc && (await readBmcWatchdog(ports, bmc.device, cancel));
-    const isFedByHost = reading?.kind === 'watchdog' && reading.running && reading.use === BY_THE_SYSTEM;
-    return isFedByHost ? reading : undefined;
+    if (bmc === undefined) return `only ${IPMI_AGENT} reads it`;
+    const reading = await readBmcWatchdog(ports, bmc.device, cancel);
+    if (reading.kind === 'failed') return reading.reason;
+    if (!reading.running) return 'its timer does not run';
+    return reading.use === BY_THE_SYSTEM ? reading : 'its timer belongs to the firmware or the boot loader';
   };
 }

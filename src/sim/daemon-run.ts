@@ -96,9 +96,9 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     catalog: createAgentCatalog({ commands, clock, log }),
     readBmcTimer: ({ id }, cancel) =>
       new Promise((resolve) => {
-        cancel.addEventListener('abort', () => resolve(undefined), { once: true });
+        cancel.addEventListener('abort', () => resolve('called off'), { once: true });
         // By the daemon's clock, which stands still and ends with it.
-        parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer)));
+        parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'it shows no timer')));
       }),
     events,
     runFolder: '/run/picket',

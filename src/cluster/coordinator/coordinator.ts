@@ -12,6 +12,7 @@ import {
   type FenceControllerDeps,
 } from '#src/cluster/fencing/controller.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
+import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
@@ -23,6 +24,7 @@ import { healthKey } from '#src/cluster/ledger/health-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
+import { fenceId } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { readWarnings, warningsKey } from '#src/cluster/ledger/warning-records.ts';
 import { publishedTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -323,7 +325,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       lastHeard: () => deps.membership.peer(peer)?.heartbeat,
       async readPeerTimer(cancel) {
         const node = config().nodes.find(({ id }) => id === peer);
-        return node && deps.readBmcTimer(node, cancel);
+        return node === undefined ? 'cluster.xml has no such node' : deps.readBmcTimer(node, cancel);
+      },
+      delayKept(why) {
+        if (!stopped) deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
       },
       feedBeforeShot: () => deps.quorum.watchdog?.feedBeforeShot() ?? -Infinity,
       grace: () => grace(peer).delay,

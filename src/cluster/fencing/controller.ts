@@ -255,7 +255,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const name = nameOf(node);
     const told = progress.type === 'held-back' && run.record.lastError === progress.why;
     const agentOf = (method: string, device: string): string => agent(node, method, device);
-    const event = told ? undefined : fenceEvent(progress, { node: name, failover: run.id, agentOf });
+    const about = { node: name, failover: run.id, agentOf, now: deps.clock.wall() };
+    const event = told ? undefined : fenceEvent(progress, about);
     if (event !== undefined) deps.emit(event);
     switch (progress.type) {
       case 'waiting':

@@ -2,20 +2,32 @@
 
 import type { EventFields } from '#src/cluster/api/event-log.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
+import type { Millis } from '#src/host/ports.ts';
 
 export interface FenceAbout {
   /** Name of the target. */
   readonly node: string;
   /** Id of the fence's record. */
   readonly failover: string;
+  /** Wall-clock ms. */
+  readonly now: Millis;
   /** The agent of a device of that node. */
   readonly agentOf: (method: string, device: string) => string;
+}
+
+export function inSeconds(duration: Millis): string {
+  return `${(duration / 1_000).toFixed(1)} s`;
+}
+
+export function delayKeptEvent(node: string, failover: string, why: string): EventFields {
+  const message = `the watchdog of its BMC does not show that ${node} is dead: ${why}`;
+  return { name: 'fence.delay-kept', node, failover, message };
 }
 
 /** Event for a step of the job; undefined when it is no news. */
 export function fenceEvent(
   progress: FenceProgress,
-  { node, failover, agentOf }: FenceAbout,
+  { node, failover, agentOf, now }: FenceAbout,
 ): EventFields | undefined {
   const event = (name: EventFields['name'], message: string, data?: object): EventFields => ({
     ...{ node, failover, name, message },
@@ -23,7 +35,10 @@ export function fenceEvent(
   });
   switch (progress.type) {
     case 'waiting':
-      return event('fence.waiting', `waiting before fencing ${node}: ${progress.why}`);
+      return event(
+        'fence.waiting',
+        `waiting before fencing ${node}: ${progress.why}; ${inSeconds(progress.until - now)} to go`,
+      );
     case 'delay-skipped':
       return event('fence.delay-skipped', `no longer waiting before fencing ${node}: ${progress.why}`);
     case 'held-back':

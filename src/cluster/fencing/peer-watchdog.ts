@@ -2,10 +2,11 @@
 import type { HeartbeatConfig } from '#src/config/model.ts';
 import { type BmcTimer, judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { inSeconds } from './messages.ts';
 
 export interface PeerWatchdogDeps {
   /** See ReadBmcTimer. */
-  readonly read: (cancel: AbortSignal) => Promise<BmcTimer | undefined>;
+  readonly read: (cancel: AbortSignal) => Promise<BmcTimer | string>;
   /** Undefined unless the peer's last heartbeat said that it feeds that timer. */
   readonly silence: () => PeerSilence | undefined;
   readonly timing: () => HeartbeatConfig;
@@ -21,18 +22,27 @@ export interface Unfed {
 /** A BMC has few sessions, and the shot needs one. */
 const MOST_READINGS = 8;
 
-/** Resolves with the reading that shows the peer unable to shoot; undefined when none does. */
-export async function findUnfed(deps: PeerWatchdogDeps, cancel: AbortSignal): Promise<Unfed | undefined> {
+/**
+ * Resolves with the reading that shows the peer unable to shoot, or with why none does. Undefined where nobody expects one: the peer
+ * feeds no such timer, or the wait is over.
+ */
+export async function findUnfed(
+  deps: PeerWatchdogDeps,
+  cancel: AbortSignal,
+): Promise<Unfed | string | undefined> {
+  let why: string | undefined;
   for (let reading = 0; reading < MOST_READINGS; reading += 1) {
     if (cancel.aborted || deps.silence() === undefined) return undefined;
     const askedAt = deps.clock.now();
     const timer = await deps.read(cancel);
     const silence = deps.silence();
-    if (timer === undefined || silence === undefined) return undefined;
+    if (silence === undefined) return undefined;
+    if (typeof timer === 'string') return cancel.aborted ? 'its BMC has not answered in time' : timer;
     const verdict = judgeTimer(timer, silence, deps.timing());
-    if (verdict.kind === 'no-proof') return undefined;
     if (verdict.kind === 'unfed') return { unfedFor: verdict.unfedFor, askedAt };
+    why = `it was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat came ${inSeconds(silence.silentFor)} ago`;
+    if (verdict.kind === 'no-proof') break;
     await pause(deps.clock, verdict.wait, cancel);
   }
-  return undefined;
+  return why;
 }

@@ -16,6 +16,7 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Delay } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
+import { inSeconds } from './messages.ts';
 import { findUnfed, type PeerWatchdogDeps } from './peer-watchdog.ts';
 import { type LossTimes, paceOf, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
 
@@ -31,6 +32,8 @@ export interface RaceControllerDeps {
   /** The last heartbeat of the peer. */
   readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
+  /** Told why the timer that the peer feeds does not end the wait. */
+  readonly delayKept: (why: string) => void;
   /** See WatchdogController. */
   readonly feedBeforeShot: () => Millis;
   /** Delay that cluster.xml sets before the peer is fenced: both sides wait that long, so it comes on top. */
@@ -53,6 +56,8 @@ export interface RaceController {
 
 const STOOD_STILL =
   'lets the other go first: this node has not fed the watchdog of its BMC for a while, so the other may be shooting now';
+
+const TOO_OLD = 'the reading took more than a second, or this node has not fed its own meanwhile';
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
   const { config, clock, ledger } = deps;
@@ -100,10 +105,11 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     if (deps.grace() > 0 && grace > 0) await pause(clock, grace, cancel);
     const timing = (): ClusterConfig['heartbeat'] => config().heartbeat;
     const found = await findUnfed({ read: deps.readPeerTimer, silence: peerSilence, timing, clock }, cancel);
-    unopposedAt = found?.askedAt ?? -Infinity;
-    if (found === undefined || !isUnopposed()) return undefined;
-    const seconds = (found.unfedFor / 1_000).toFixed(1);
-    return `it has not fed the watchdog of its BMC for ${seconds} s, so it shoots nobody`;
+    unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
+    if (typeof found === 'object' && isUnopposed())
+      return `it has not fed the watchdog of its BMC for ${inSeconds(found.unfedFor)}, so it shoots nobody`;
+    if (found !== undefined) deps.delayKept(typeof found === 'string' ? found : TOO_OLD);
+    return undefined;
   }
 
   function whyWait({ place, why }: Turn, delay: Millis): string {

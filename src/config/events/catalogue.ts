@@ -54,6 +54,12 @@ const CATALOGUE = {
   },
   fence: {
     'called-off': once('info', 'the node is a member again; it was not shot', 'node', 'failover'),
+    'delay-kept': here(
+      'info',
+      'the watchdog of its BMC does not show that the node is dead',
+      'node',
+      'failover',
+    ),
     'delay-skipped': here(
       'info',
       'the watchdog of its BMC shows that the node can not shoot',

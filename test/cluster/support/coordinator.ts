@@ -66,7 +66,7 @@ export function coordinatorOn(
     startFence: () => {
       throw new Error('nobody is lost');
     },
-    readBmcTimer: async () => undefined,
+    readBmcTimer: async () => 'it has none',
     agentsGone: Promise.resolve(),
     powerOn: () => Promise.resolve(undefined),
     fenceAsked: () => undefined,
