@@ -59,9 +59,7 @@ export async function problemsHere(
       // Without the daemon's journal a service's address can't be judged: it may be here because the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },
-    {
-      ...{ ports, agents, runFolder: RUN_FOLDER, unnoted: (service) => unnoted.has(service) },
-    },
+    { ports, agents, runFolder: RUN_FOLDER, unnoted: (service) => unnoted.has(service) },
     WITHIN,
   );
   const unnamed = isOwn && self === undefined ? notNamed(read, hostname, addressed) : [];
