@@ -39,8 +39,7 @@ export async function checkHost(
   ]);
   await Promise.race([all, pause(deps.ports.clock, within, over.signal)]);
   over.abort();
-  if (problems.list.length === 0) return [];
-  const { redactKnown } = createRedactor(questions.secrets());
+  const { redactKnown } = createRedactor(questions.secrets);
   // Sorted and cut first: each text is searched for secrets.
   return firstProblems(sortProblems(problems.list)).map((problem) => ({
     ...problem,

@@ -26,8 +26,8 @@ export interface HostQuestions {
   readonly addresses: ReadonlyMap<string, Place>;
   /** Problems that do not depend on the host: reported once, not for each host. */
   readonly problems: readonly ConfigProblem[];
-  /** Secrets that no message may hold; a long file is searched for them only where there is a message. */
-  readonly secrets: () => readonly string[];
+  /** Secrets that no message may hold. */
+  readonly secrets: readonly string[];
 }
 
 export interface ReadText {
@@ -48,7 +48,7 @@ export function questionsOf(
   checkFenceDelay(config, fencePlaces, problems);
   const { uses } = fencePlaces;
   const about = { file, cluster: config.name, uses, problems: problems.list };
-  const secrets = (): readonly string[] => secretsOf(text, secretAttributes(agents));
+  const secrets = secretsOf(text, secretAttributes(agents));
   const self = config.nodes.find(({ name }) => name === node);
   const cluster = root ?? parseXml(text, file).root;
   if (self === undefined || cluster === undefined)
