@@ -26,11 +26,17 @@ function spares(): readonly number[] {
   });
 }
 
+/** The kernel shows the name of a new program a moment after its creation has returned. */
+async function prepared(count: number): Promise<void> {
+  await commands.prepare?.(count, timeout);
+  await until('they are to be seen', () => spares().length >= count);
+}
+
 type Wish = Pick<Command, 'file' | 'args'> & Partial<Command>;
 
 /** Runs it with one process ready, and tells whether it got that one. */
 async function ahead(wish: Wish): Promise<CommandOutcome & { readonly isSpare: boolean }> {
-  await commands.prepare?.(1, timeout);
+  await prepared(1);
   const ready = spares();
   let own: ProcessId | undefined;
   const started = (process: ProcessId): void => {
@@ -86,7 +92,7 @@ describe('a command that gets a process which was there before', () => {
 
   it('is killed with what it has started when it is cancelled', async () => {
     const folder = await tempFolder();
-    await commands.prepare?.(1, timeout);
+    await prepared(1);
     const [cancel, groups] = [new AbortController(), [] as ProcessId[]];
     const args = ['-c', `sleep 60 & : >${folder}/begun; wait`];
     const started = (process: ProcessId): void => void groups.push(process);
@@ -100,7 +106,7 @@ describe('a command that gets a process which was there before', () => {
   it('appends to its log when it is launched, and its end is told', async () => {
     const log = `${await tempFolder()}/it's.log`;
     writeFileSync(log, 'before\n');
-    await commands.prepare?.(1, timeout);
+    await prepared(1);
     const ready = spares();
     const { promise: how, resolve } = Promise.withResolvers<string>();
     const args = ['-c', 'echo out; echo err >&2; exit 3'];
@@ -115,14 +121,14 @@ describe('a command that gets a process which was there before', () => {
 
 describe('processes that nobody needs', () => {
   it('end when their time is over', async () => {
-    await commands.prepare?.(3, timeout);
+    await prepared(3);
     expect(spares()).toHaveLength(3);
     await commands.prepare?.(3, 0);
     await until('they have ended', () => spares().length === 0);
   });
 
   it('leave no zombie behind when they are dismissed, also one that is stopped', async () => {
-    await commands.prepare?.(3, timeout);
+    await prepared(3);
     const before = spares();
     process.kill(before[0] ?? Number.NaN, 'SIGSTOP');
     await commands.dismiss?.();
@@ -130,7 +136,7 @@ describe('processes that nobody needs', () => {
   });
 
   it('are not used once somebody has killed them', async () => {
-    await commands.prepare?.(1, timeout);
+    await prepared(1);
     const [pid = Number.NaN] = spares();
     process.kill(pid, 'SIGKILL');
     await until('its end is known', () => !existsSync(`/proc/${pid}`));
