@@ -19,6 +19,7 @@ import {
   watchdogFile,
 } from './bmc.ts';
 import { applyFaults, type Fault, silence } from './faults.ts';
+import { ROOT } from './install.ts';
 import {
   bmcAddress,
   bootLines,
@@ -159,6 +160,9 @@ export async function createLab({
   );
   const passwords = new Map(nodes.map((node) => [node, password]));
   try {
+    // `ip netns exec` hides the cgroup file system, so the nodes and BMCs reach it through the mounts of the guard.
+    await writeFile(`${folder}/cgroup`, `/proc/${guard.pid}/root${await cgroupMount()}/${prefix}`);
+    await writeFile(`${folder}/checkout`, ROOT);
     await buildNetwork(prefix, nodes);
     await Promise.all([...places.values()].map((place) => startBmc(place, password)));
   } catch (error) {
@@ -166,6 +170,11 @@ export async function createLab({
     throw error;
   }
   return assemble({ folder, prefix, nodes, places, passwords, destroy });
+}
+
+/** The mount point of the unified cgroup hierarchy, if this machine has one. */
+export async function cgroupMount(): Promise<string | undefined> {
+  return /^\S+ (\S+) cgroup2 /m.exec(await readFile('/proc/mounts', 'utf8'))?.[1];
 }
 
 interface Parts {

@@ -4,7 +4,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
 import { getStatus } from './control.ts';
-import { createLab, type Lab, labMissing } from './lab.ts';
+import { cgroupMount, createLab, type Lab, labMissing } from './lab.ts';
 import { buildPackages } from './package.ts';
 import { clusterFile, type LabCluster, ROOT, SOCKET, writeCluster, writeKey } from './picket.ts';
 import { type RunOptions, run } from './run.ts';
@@ -45,8 +45,7 @@ export async function systemdMissing(): Promise<string | undefined> {
   const missing = await labMissing();
   if (missing !== undefined) return missing;
   if ((await run(['test', '-x', '/lib/systemd/systemd'])).code !== 0) return 'needs systemd';
-  const mounts = await readFile('/proc/mounts', 'utf8');
-  return / cgroup2 /.test(mounts) ? undefined : 'needs cgroup2';
+  return (await cgroupMount()) === undefined ? 'needs cgroup2' : undefined;
 }
 
 /** The shell lines of the first block below a heading of a page of docs. */

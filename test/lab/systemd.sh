@@ -7,10 +7,8 @@
 set -eu
 lab=$1 node=$2
 dir=$lab/nodes/$node
-cgroup=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)/$(cat "$lab/prefix")$node
+cgroup=$(cat "$lab/cgroup")$node
 if [ "$3" = clean ]; then
-  # Where `ip netns exec` hides /sys, as for a BMC, this is a plain folder, and would be waited for in vain.
-  rm -f "$cgroup/cgroup.procs" 2>/dev/null || true
   # They are free as soon as the kernel has ended the last of their processes.
   for _ in $(seq 100); do
     [ -d "$cgroup" ] || break
@@ -74,6 +72,12 @@ if [ -d "$dir/libvirt/luns" ]; then
   for disk in "$dir"/libvirt/luns/*; do cp -a "$(readlink -f "$disk")" "$root/dev/"; done
 fi
 
+# The overlay lacks a checkout that is on another file system, and the node's own /tmp hides one that is below /tmp.
+if [ "$base" = / ]; then
+  checkout=$(cat "$lab/checkout")
+  mkdir -p "$root$checkout"
+  mount --bind -o ro "$checkout" "$root$checkout"
+fi
 # The lab's folder, by the same name as outside.
 mkdir -p "$root$lab"
 mount --bind "$lab" "$root$lab"
