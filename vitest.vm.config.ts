@@ -10,6 +10,7 @@ export default defineConfig({
     include: ['test/vm/**/*.test.ts', ...LONG_STORIES.map((name) => `test/integration/${name}.test.ts`)],
     env: { PICKET_THOROUGH: '1' },
     reporters: ['verbose', './test/reporter.ts'],
+    setupFiles: ['./test/each-file.ts'],
     globalSetup: 'test/lab/install.ts',
     fileParallelism: false,
     // Some outcomes are minutes away; every wait inside has a deadline of its own and says what did not come.

@@ -1,30 +1,38 @@
 /**
- * Which test files may be played a second time, alone: real processes live in real time, and several clusters at once on two
- * processors have been too slow for a deadline now and then. What fails alone has failed. That something ran twice is no
- * matter of time: it is never played again.
+ * Decides which test files `npm test` reruns alone. Several real clusters on two CPUs occasionally miss a deadline, so a file is
+ * rerun if missed deadlines are its only failures and its audits found nothing (deadline.ts). Every other failure is final.
  */
 import type { TestModule } from 'vitest/node';
+import { DEADLINE_ERROR } from './deadline.ts';
 
-/** What the first run counted for that file. */
+declare module 'vitest' {
+  interface TaskMeta {
+    /** The findings of a file's audits. Undefined if the file ended before they could run. */
+    findings?: readonly string[];
+  }
+}
+
+/** The counts of a file's first run. */
 export interface Again {
   readonly file: string;
   readonly passed: number;
   readonly failed: number;
 }
 
-/** In the words of guest-hosts.ts and witnessed.ts. */
-const RAN_TWICE = /ran twice/;
 const LINE = /^again: (\S+) (\d+) passed, (\d+) failed$/gm;
 
-/** The line by which the reporter tells run.ts; undefined when the file passed, or must not be played again. */
-export function againLine(module: TestModule): string | undefined {
-  if (module.ok()) return undefined;
+/** The reporter's lines for a file: a request to run.ts for a rerun, or the findings that prevent one. */
+export function againLines(module: TestModule): readonly string[] {
   const tests = [...module.children.allTests()].map((test) => test.result());
   const hooks = [module, ...module.children.allSuites()].flatMap((one) => one.errors());
   const errors = [...tests.flatMap((result) => result.errors ?? []), ...hooks];
-  if (errors.some(({ message, diff }) => RAN_TWICE.test(`${message}\n${diff}`))) return undefined;
   const count = (state: string): number => tests.filter((result) => result.state === state).length;
-  return `again: ${module.relativeModuleId} ${count('passed')} passed, ${count('failed') + hooks.length} failed`;
+  const { findings } = module.meta();
+  if (errors.length === 0 || errors.some(({ name }) => name !== DEADLINE_ERROR)) return [];
+  if (findings === undefined || count('pending') > 0) return [];
+  const file = module.relativeModuleId;
+  if (findings.length > 0) return findings.map((finding) => `${file} is not rerun: ${finding}`);
+  return [`again: ${file} ${count('passed')} passed, ${count('failed') + hooks.length} failed`];
 }
 
 export function readAgain(output: string): readonly Again[] {

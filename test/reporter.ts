@@ -1,6 +1,6 @@
 /** Ends every test run with one line that a script can read: `N passed, M failed`, and `, K skipped` if there are any. */
 import type { Reporter, TestModule } from 'vitest/node';
-import { againLine } from './again.ts';
+import { againLines } from './again.ts';
 
 export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
@@ -13,7 +13,7 @@ export default class CountReporter implements Reporter {
     }
     const failed = count.failed + count.pending; // never ran to an end
     const line = `${count.passed} passed, ${failed} failed${count.skipped > 0 ? `, ${count.skipped} skipped` : ''}`;
-    const lines = [...modules.flatMap((module) => againLine(module) ?? []), line, ''];
+    const lines = [...modules.flatMap(againLines), line, ''];
     // After every other reporter's last word.
     process.once('exit', () => process.stdout.write(lines.join('\n')));
   }

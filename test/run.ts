@@ -3,8 +3,8 @@
  *
  * Arguments are passed on to vitest. The exit code is 0 only if every step passed; the last line printed is always
  * `N passed, M failed`, where a failed step counts as one failure. The simulator's tests, which know no real time, run beside
- * the others on what these leave of the processors. A file that failed beside others is played once more by itself, and the
- * output says so.
+ * the others on what these leave of the processors. A file that only missed deadlines is rerun alone (again.ts), and the line
+ * before the last counts the reruns.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -130,12 +130,12 @@ async function playAll(): Promise<Counts> {
 /** More than a busy machine explains. */
 const MOST_AGAIN = 8;
 
-/** What shares the processors with others has failed for that alone: each such file gets a second run by itself. */
+/** Reruns each file that only missed deadlines, alone. In the result, `again` lists the files that were rerun. */
 async function playAgain(first: Counts): Promise<Counts> {
   let { passed, failed } = first;
-  if (first.again.length > MOST_AGAIN) return first;
+  if (first.again.length > MOST_AGAIN) return { ...first, again: [] };
   for (const { file, ...before } of first.again) {
-    console.log(`\n${file} failed beside others (above): once more, alone`);
+    console.log(`\n${file} missed a deadline (see above); rerunning it alone`);
     const alone = await vitest(file, '--maxWorkers=1');
     console.log(`${file} alone: ${alone.passed} passed, ${alone.failed} failed\n`);
     passed += alone.passed - before.passed;
@@ -148,4 +148,5 @@ const args = process.argv.slice(2);
 const tests = await playAgain(await (args.length === 0 ? playAll() : vitest(...args)));
 failed += tests.failed;
 process.exitCode = failed === 0 ? 0 : 1;
+console.log(`Reruns after a missed deadline: ${tests.again.length}`);
 console.log(`${tests.passed} passed, ${failed} failed${tests.rest}`);

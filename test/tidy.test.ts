@@ -337,3 +337,10 @@ describe('every file of src', () => {
     expect(broken(({ text }) => text.match(/\b(TODO|FIXME|XXX)\b/g) ?? [])).toEqual([]);
   });
 });
+
+it('tests draw no unseeded random numbers', () => {
+  const files = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter((name) =>
+    name.endsWith('.ts'),
+  );
+  expect(files.filter((name) => /\bMath\.random\(/.test(readFileSync(`test/${name}`, 'utf8')))).toEqual([]);
+});

@@ -2,6 +2,7 @@
  * Real picketd processes on loopback addresses, with a folder of their own, real services and a real fence agent. What a
  * test asserts about services is read from /proc: which processes carry the service's name.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -10,7 +11,9 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
 import { type ControlClient, createControlClient } from '#src/control/client.ts';
+import { missedDeadline, registerAudit } from '#test/deadline.ts';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
+import { auditLog } from '#test/lab/audit.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
 import { writeFenceAgent } from './fence-agent.ts';
@@ -81,6 +84,7 @@ export interface TestCluster {
 }
 
 export const PICKETD = `${PICKET_HOME}/bin/picketd`;
+const EXIT_SOFTWARE = 70;
 let clusters = 0;
 
 /** Ends everything it started, and removes its folder, when the test is over. */
@@ -95,7 +99,14 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
   const key = `${folder}/key`;
   const fence = await writeFenceAgent(folder, cluster);
   await writeFile(key, `1 ${'0123456789abcdef'.repeat(4)}\n`, { mode: 0o600 });
+  const audit = registerAudit(async () => [
+    ...daemons.flatMap(({ node, log }) => auditLog(node, log())),
+    ...daemons.flatMap(({ node, child }) => (hasCrashed(child) ? [`picketd crashed on ${node}`] : [])),
+    ...runningTwice(await processesOf(cluster)),
+    ...fencedBoth(await self.shots()),
+  ]);
   onTestFinished(async ({ task }) => {
+    await audit();
     for (const { child } of daemons) child.kill('SIGKILL');
     for (const { pid } of await processesOf(cluster)) killQuietly(pid);
     if (task.result?.state === 'fail')
@@ -231,7 +242,7 @@ async function awaitEvent(
     stop.abort();
   });
   clearTimeout(timer);
-  if (found === undefined) throw new Error(`${what}: not within ${deadline} ms`);
+  if (found === undefined) throw missedDeadline(new Error(`${what}: not within ${deadline} ms`));
   return found;
 }
 
@@ -251,6 +262,25 @@ async function processesOf(cluster: string): Promise<readonly Living[]> {
     found.push({ pid: Number(pid), node: variable('PICKET_NODE'), service: variable('PICKET_SERVICE') });
   }
   return found;
+}
+
+function hasCrashed({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === EXIT_SOFTWARE || (signalCode !== null && signalCode !== 'SIGKILL');
+}
+
+function fencedBoth(shots: readonly string[]): readonly string[] {
+  const targets = shots.filter((shot) => !shot.startsWith('on ')).map((shot) => shot.split(' ')[1]);
+  return new Set(targets).size > 1 ? ['both nodes were fenced'] : [];
+}
+
+function runningTwice(living: readonly Living[]): readonly string[] {
+  return living
+    .filter(
+      (one) =>
+        one.service !== '' &&
+        living.some(({ service, node }) => service === one.service && node !== one.node),
+    )
+    .map(({ service, node }) => `${service} runs on ${node} and on another node`);
 }
 
 function killQuietly(pid: number): void {

@@ -1,14 +1,16 @@
 /** What comes in without the cluster's key: garbage, recordings, a node with another key. Nothing changes by it. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { createDice } from '#src/sim/random.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
+
+const dice = createDice(Number(process.env['PICKET_SEED'] ?? 1));
 
 async function running(cluster: TestCluster): Promise<readonly string[]> {
   return [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
@@ -19,7 +21,7 @@ async function throwDatagrams(
   cluster: TestCluster,
   from: string,
   to: string,
-  packets: readonly Buffer[],
+  packets: readonly Uint8Array[],
 ): Promise<void> {
   const socket = createSocket('udp4');
   socket.bind({ address: from });
@@ -31,7 +33,7 @@ async function throwDatagrams(
 }
 
 async function throwGarbage(cluster: TestCluster): Promise<void> {
-  const packets = Array.from({ length: 3_000 }, (_, size) => randomBytes(size % 1_400));
+  const packets = Array.from({ length: 3_000 }, (_, size) => dice.bytes(size % 1_400));
   for (const node of ['n1', 'n2']) {
     await throwDatagrams(cluster, '127.0.0.1', node, packets);
     await throwDatagrams(cluster, cluster.address(node === 'n1' ? 'n2' : 'n1'), node, packets);
@@ -48,7 +50,7 @@ async function openSessions(cluster: TestCluster): Promise<void> {
       socket.on('error', () => {});
       sockets.push(socket);
       await once(socket, 'connect');
-      if (number % 3 === 0) socket.write(randomBytes(4_096));
+      if (number % 3 === 0) socket.write(dice.bytes(4_096));
       if (number % 3 === 1) socket.destroy();
     }
   }
@@ -105,7 +107,7 @@ while True:
         print(packet[head + 8:].hex(), flush=True)
 `;
 
-async function record(cluster: TestCluster, count: number): Promise<readonly Buffer[]> {
+async function record(cluster: TestCluster, count: number): Promise<readonly Uint8Array[]> {
   const sniffer: ChildProcess = spawn('python3', ['-c', SNIFFER, String(cluster.port)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -42,6 +42,6 @@ test('who is taken for unfed knows it, and has not fed since the loss, whatever 
     proofs += 1;
     expect(unfedFor).toBeGreaterThanOrEqual(Math.max(unfedLimit(TIMING), knowsFor));
   });
-  fc.assert(holds, { seed: 1, numRuns: 3_000 });
+  fc.assert(holds, { numRuns: 3_000 });
   expect(proofs).toBeGreaterThan(100);
 });

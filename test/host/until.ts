@@ -1,10 +1,11 @@
 /** Waits in tests: for a fact, with a deadline, never for a fixed time. */
+import { missedDeadline } from '#test/deadline.ts';
 
 /** Rejects when `fact` is not true within `deadline` ms. */
 export async function until(what: string, fact: () => boolean, deadline = 30_000): Promise<void> {
   const end = performance.now() + deadline;
   while (!fact()) {
-    if (performance.now() > end) throw new Error(`not within ${deadline} ms: ${what}`);
+    if (performance.now() > end) throw missedDeadline(new Error(`not within ${deadline} ms: ${what}`));
     await new Promise((next) => setTimeout(next, 5));
   }
 }

@@ -3,11 +3,13 @@
  * node is shot, the other runs everything; the network heals, the loser boots and joins. Who runs and who was shot is read
  * from the lab and the witnesses, not from Picket.
  */
+
 import { chmod, cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
 import { createControlClient } from '#src/control/client.ts';
+import { withContext } from '#test/deadline.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { partition } from '#test/lab/faults.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
@@ -21,7 +23,7 @@ import {
   writeKey,
 } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { type Run, readRuns } from './witnessed.ts';
+import { overlaps, type Run, readRuns } from './witnessed.ts';
 
 export type Owners = Readonly<Record<'a' | 'b', string>>;
 
@@ -70,13 +72,14 @@ export async function createDuel(fencing: Fencing): Promise<Duel> {
   try {
     await install(lab, fencing);
     const duel = assemble(lab);
+    lab.audit(async () => overlaps(await duel.runs()));
     await Promise.all(lab.nodes.map((node) => lab.boot(node)));
     await together(lab);
     return duel;
   } catch (error) {
     const said = await lastOutput(lab);
     await lab.destroy();
-    throw new Error(said, { cause: error });
+    throw withContext(said, error);
   }
 }
 

@@ -2,7 +2,9 @@
  * Both nodes live, both reach both BMCs, neither hears the other: both want to shoot. Each time exactly one of them survives,
  * with everything; the other comes back and joins; no service ever runs twice.
  */
+
 import { expect, test } from 'vitest';
+import { withContext } from '#test/deadline.ts';
 import { type Events, followEvents } from '#test/lab/control.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { SOCKET } from '#test/lab/picket.ts';
@@ -45,7 +47,7 @@ async function play(duel: Duel, rounds: number, late: number): Promise<readonly 
     const since = Date.now();
     const what = `round ${round + 1}, ${JSON.stringify({ ...owners, ...how })}`;
     const outcome = await duel.cut(how).catch((cause: unknown) => {
-      throw new Error(what, { cause });
+      throw withContext(what, cause);
     });
     const { survivor, loser } = outcome;
     await duel.heal(outcome);

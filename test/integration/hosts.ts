@@ -117,6 +117,8 @@ async function createHosts(): Promise<Hosts> {
       .map(([at, node = '']) => ({ at: Number(at) * 1_000, node }))
       .toSorted((a, b) => a.at - b.at);
   };
+  for (const service of ['web', 'base'])
+    lab.audit(async () => (alternates(await looks(service)) ? [`${service} ran twice`] : []));
   const hosts: Hosts = {
     lab,
     configure: (version, how = {}) =>
@@ -175,6 +177,16 @@ async function createHosts(): Promise<Hosts> {
   };
   await hosts.configure(1);
   return hosts;
+}
+
+/** Whether the witness wrote from one node, from the other, and from the first again within a second. */
+function alternates(lines: readonly { at: number; node: string }[]): boolean {
+  const last = new Map<string, number>();
+  return lines.some(({ at, node }, index) => {
+    const before = last.get(node) ?? -Infinity;
+    last.set(node, at);
+    return lines[index - 1]?.node !== node && at - before < 1_000;
+  });
 }
 
 /** Boots both and waits until both services run where they belong; the events are n1's and n2's. */

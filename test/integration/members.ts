@@ -19,7 +19,7 @@ import {
   writeKey,
 } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { type Run, readRuns, runningNow } from './witnessed.ts';
+import { overlaps, type Run, readRuns, runningNow } from './witnessed.ts';
 
 /** Short, so that even 30 % loss never makes a link silent for warntime. */
 const KEEPALIVE_MS = 100;
@@ -120,6 +120,7 @@ function assemble(lab: Lab): Members {
   const status = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
   const runs = async (): Promise<readonly Run[]> =>
     readRuns(await readFile(`${lab.shared}/witnessed.log`, 'utf8'));
+  lab.audit(async () => overlaps(await runs()));
   const running = async (): Promise<ReadonlyMap<string, string>> => runningNow(await runs());
   const known = async (): Promise<string> => {
     const seen = await Promise.all(nodes.map((node) => status(node).catch(String)));

@@ -1,5 +1,7 @@
 /** Daemons that end and come back, killed or told to: no node is fenced for it. */
+
 import { expect, test } from 'vitest';
+import { withContext } from '#test/deadline.ts';
 import { tellStory } from './member-story.ts';
 import { bootMembers } from './members.ts';
 import { overlaps } from './witnessed.ts';
@@ -42,7 +44,7 @@ test('of two nodes one dies while the daemon of the other restarts: that one tak
     await pair.carriedBy(['n1']);
     expect(overlaps(await pair.runs())).toEqual([]);
   } catch (error) {
-    throw new Error(await pair.logs(), { cause: error });
+    throw withContext(await pair.logs(), error);
   } finally {
     await pair.destroy();
   }

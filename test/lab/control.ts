@@ -1,7 +1,9 @@
 /** The daemon's control socket as a test sees it: status, events, and waiting for them with a deadline. */
+
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
+import { missedDeadline } from '#test/deadline.ts';
 
 /** Rejects when the daemon does not answer within 5 s. */
 export function getStatus(socketPath: string): Promise<StatusDocument> {
@@ -17,7 +19,7 @@ export function getStatus(socketPath: string): Promise<StatusDocument> {
         else resolve(JSON.parse(body) as StatusDocument);
       });
     });
-    request.on('timeout', () => request.destroy(new Error('no answer within 5 s')));
+    request.on('timeout', () => request.destroy(missedDeadline(new Error('no answer within 5 s'))));
     request.on('error', reject);
   });
 }
@@ -92,7 +94,9 @@ export function followEvents(socketPath: string, state?: string): Events {
             (event) =>
               `${event.at} ${event.name} ${event.node ?? ''} ${event.service ?? ''} ${event.message}`,
           );
-          reject(new Error(`${what}: not within ${deadline} ms; events:\n${lines.join('\n')}`));
+          reject(
+            missedDeadline(new Error(`${what}: not within ${deadline} ms; events:\n${lines.join('\n')}`)),
+          );
         }, deadline);
         const finish = (): void => {
           clearTimeout(timer);

@@ -131,6 +131,7 @@ export async function createGuestHosts(
       await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemonScript(lab, node, picket)}`);
     const hosts = assemble(lab, libvirt, guests, drbd);
     await Promise.all(lab.nodes.map((node) => hosts.boot(node)));
+    lab.audit(() => hosts.neverTwice().then(() => []));
     await hosts.together();
     for (const [name, { home }] of Object.entries(plans)) await hosts.started(name, home);
     return hosts;

@@ -5,10 +5,13 @@
  * Needs root and Debian's openipmi, ipmitool, iproute2, nftables. Several labs may exist at once. Whatever happens to the process that made a lab,
  * its guard takes the lab down.
  */
+
 import { spawn } from 'node:child_process';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { type Audit, registerAudit } from '#test/deadline.ts';
+import { auditLog, auditPower } from './audit.ts';
 import {
   type BmcPlace,
   bmcRuns,
@@ -102,6 +105,8 @@ export interface Lab {
   setSlow(node: string, slow: { readonly order?: number; readonly off?: number }): Promise<void>;
   /** What really became of the node, oldest first. */
   powerLog(node: string): Promise<readonly PowerEvent[]>;
+  /** Adds a safety check that `destroy` runs if the test file has missed a deadline. */
+  audit(check: Audit): void;
   /** Takes everything down and removes the folder. */
   destroy(): Promise<void>;
 }
@@ -169,7 +174,10 @@ export async function createLab({
     await destroy();
     throw error;
   }
-  return assemble({ folder, prefix, nodes, places, passwords, destroy });
+  const lab = assemble({ folder, prefix, nodes, places, passwords, destroy });
+  for (const node of nodes) lab.audit(async () => auditLog(node, await lab.output(node)));
+  lab.audit(async () => auditPower(await Promise.all(nodes.map((node) => lab.powerLog(node)))));
+  return lab;
 }
 
 /** The mount point of the unified cgroup hierarchy, if this machine has one. */
@@ -193,6 +201,7 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
     return found;
   };
   const silent = new Set<string>();
+  const audits: (() => Promise<void>)[] = [];
   const own = (node: string, name: string): string => `${folder}/nodes/${place(node).node}/${name}`;
   const mains = (node: string, word: string): Promise<string> =>
     must([`${folder}/bin/power.sh`, folder, node, word]);
@@ -287,7 +296,11 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
         .filter((line) => line !== null)
         .map(([, at, what]) => ({ at: Number(at), what: what as PowerEvent['what'] }));
     },
-    destroy,
+    audit: (check) => void audits.push(registerAudit(check)),
+    async destroy() {
+      for (const audit of audits) await audit();
+      await destroy();
+    },
   };
 }
 

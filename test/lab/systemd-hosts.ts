@@ -1,8 +1,10 @@
 /**
  * Hosts of the lab with a real systemd as process 1, up in two seconds, on which Picket's .deb is installed. What they do with their power (systemctl reboot, poweroff) happens to them. Needs, besides the lab's, Debian's systemd.
  */
+
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { StatusDocument } from '#src/cluster/api/status.ts';
+import { auditJournal } from './audit.ts';
 import { getStatus } from './control.ts';
 import { cgroupMount, createLab, type Lab, labMissing } from './lab.ts';
 import { buildPackages } from './package.ts';
@@ -63,6 +65,10 @@ export async function bootSystemd(
 ): Promise<SystemdHosts> {
   const lab = await createLab({ nodes });
   const hosts = hostsOf(lab);
+  for (const node of nodes)
+    lab.audit(async () =>
+      auditJournal((await lab.exec(node, ['journalctl', '-o', 'cat', '-u', 'picket'])).stdout),
+    );
   try {
     await prepare?.(lab);
     const names = nodes.map((node) => `${lab.address(node, 'lan0')} ${node}\n`);

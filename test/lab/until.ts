@@ -1,4 +1,5 @@
 /** Waiting for an outcome with a deadline, for tests of real processes. */
+import { missedDeadline } from '#test/deadline.ts';
 
 /**
  * Resolves with the first value that is not undefined; rejects after `deadline` ms, naming what was awaited. Looks every `pause`
@@ -17,7 +18,8 @@ export async function until<T>(
     const value = await look();
     if (value !== undefined) return value;
     const took = Date.now() - begun;
-    if (Date.now() > end) throw new Error(`${what}: not within ${deadline} ms ${await explain()}`);
+    if (Date.now() > end)
+      throw missedDeadline(new Error(`${what}: not within ${deadline} ms ${await explain()}`));
     await new Promise((resolve) => setTimeout(resolve, Math.max(pause, Math.min(2 * took, 1_000))));
   }
 }

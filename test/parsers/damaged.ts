@@ -4,10 +4,10 @@
  */
 import fc from 'fast-check';
 
-const { PICKET_RUNS, PICKET_SEED = '1' } = process.env;
+const { PICKET_RUNS } = process.env;
 
 /** For fc.assert. */
-export const TRIED = { seed: Number(PICKET_SEED), numRuns: Number(PICKET_RUNS ?? 1_000) };
+export const TRIED = { numRuns: Number(PICKET_RUNS ?? 1_000) };
 
 /** What has a meaning somewhere, and numbers and names that have one for JavaScript. */
 const PIECES = [

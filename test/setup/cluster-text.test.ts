@@ -64,6 +64,6 @@ test('it has no errors, names all that was answered, and no password', () => {
       const secrets = passwordFiles(given.nodes).map(({ path }) => path);
       expect(config && filesBeside(config)).toEqual(['/etc/picket/authkey', ...secrets]);
     }),
-    { seed: 1, numRuns: 150 },
+    { numRuns: 150 },
   );
 });

@@ -53,7 +53,7 @@ test('any parts together make a service without errors and warnings, with its re
       const wanted = Object.values(given).filter((part) => part !== undefined);
       expect(config?.services[0]?.resources).toHaveLength(wanted.length);
     }),
-    { seed: 1, numRuns: 60 },
+    { numRuns: 60 },
   );
 });
 

@@ -104,7 +104,6 @@ test('every form is understood with the names of a file, whatever stands around 
         expect(event).toMatchObject({ at: at * 1_000, text });
       },
     ),
-    { seed: 1 },
   );
 });
 
@@ -122,6 +121,6 @@ test('any text is understood or refused in words', () => {
     fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 8 }), (words) => {
       expect(refused(words.join(' ')).length).toBeGreaterThan(0);
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });

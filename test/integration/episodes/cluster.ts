@@ -17,7 +17,7 @@ import {
 } from '#test/lab/picket.ts';
 import type { RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
-import { monotonicMs, type Run, readRuns } from '../witnessed.ts';
+import { monotonicMs, overlaps, type Run, readRuns } from '../witnessed.ts';
 
 /** `two`: two nodes. `ping`: and a ping target. `three`: three nodes. `witness`: two nodes and a witness on a third host. */
 export type ClusterKind = 'two' | 'ping' | 'three' | 'witness';
@@ -133,6 +133,7 @@ async function install(lab: Lab, kind: ClusterKind, deadtime: number): Promise<v
 function assemble(lab: Lab, nodes: readonly string[], fileOf: (version: number) => string): Cluster {
   const runs = async (): Promise<readonly Run[]> =>
     readRuns(await readFile(`${lab.shared}/witnessed.log`, 'utf8'));
+  lab.audit(async () => overlaps(await runs()));
   return {
     lab,
     nodes,
