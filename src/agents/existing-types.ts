@@ -95,5 +95,5 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
 /** GFS2 can't stay on a node that has left the cluster: nobody leads its locks there. */
 async function staysClustered(operation: Operation): Promise<boolean> {
   const { attributes } = operation.resource;
-  return staysMounted(attributes) && (!isGfs2(attributes) || (await isLedByOthers(operation)));
+  return staysMounted(attributes) && (!isGfs2(attributes) || (await isLedByOthers(operation)) === true);
 }

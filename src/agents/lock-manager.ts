@@ -8,23 +8,28 @@ const ADDRESSES = '/sys/kernel/config/dlm/cluster/comms';
 /** The daemon begins with it as soon as cluster.xml has such a resource. */
 const PATIENCE_MS: Millis = 20_000;
 const LOOK_AGAIN_MS: Millis = 200;
+const UNDETERMINED =
+  'cannot determine whether dlm_controld is in use: pgrep or systemctl did not finish. Check that systemd responds on this node';
 
-/** Whether dlm_controld leads the lock manager on this host instead of Picket. */
-export async function isLedByOthers(operation: Operation): Promise<boolean> {
+/** Whether dlm_controld leads the lock manager on this host instead of Picket; undefined if the check itself failed. */
+export async function isLedByOthers(operation: Operation): Promise<boolean | undefined> {
   const { ports, timeout, started, cancel } = operation;
   const command = { file: 'sh', args: ['-c', LED_BY_OTHERS], env: agentEnvironment(operation) };
   const outcome = await ports.commands.run({ ...command, timeout, started }, cancel);
-  return outcome.kind === 'exited' && outcome.code === 0;
+  return outcome.kind === 'exited' ? outcome.code === 0 : undefined;
 }
 
 /** The agent `led` where Picket leads the lock manager, once that has an address: before, the kernel refuses. Else `plain`, as ever. */
 export function underLocks(plain: Agent, led: Agent): Agent {
-  const isPlain = async (operation: Operation): Promise<boolean> =>
+  const isPlain = async (operation: Operation): Promise<boolean | undefined> =>
     plain.hasLockspace?.(operation.resource.attributes) !== true || (await isLedByOthers(operation));
   return {
     ...plain,
     async start(operation) {
-      if (await isPlain(operation)) return plain.start(operation);
+      const isUnled = await isPlain(operation);
+      // A guess could mount with `localflocks` on a host whose programs rely on the cluster-wide file locks of dlm_controld.
+      if (isUnled === undefined) return { ok: false, reason: UNDETERMINED, timedOut: false };
+      if (isUnled) return plain.start(operation);
       if (await isReady(operation)) return led.start(operation);
       const reason = "the kernel's lock manager knows no address of this node yet: picket status says why";
       return { ok: false, reason, timedOut: false };
@@ -37,7 +42,11 @@ async function isReady({ ports, timeout, cancel }: Operation): Promise<boolean> 
   const end = ports.clock.now() + Math.min(PATIENCE_MS, timeout / 2);
   for (;;) {
     const known = await ports.files.list(ADDRESSES).catch(() => []);
-    if (known.length > 0) return true;
+    // The flag `local` is written last. Before that, a mount makes Linux 7.0 dereference a null pointer.
+    for (const id of known) {
+      const local = await ports.files.read(`${ADDRESSES}/${id}/local`).catch(() => undefined);
+      if (new TextDecoder().decode(local).trim() === '1') return true;
+    }
     if (ports.clock.now() >= end || cancel.aborted) return false;
     await pause(ports.clock, LOOK_AGAIN_MS, cancel);
   }

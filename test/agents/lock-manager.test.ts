@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { underLocks } from '#src/agents/lock-manager.ts';
 
-/** `isOthers`: dlm_controld leads the lock manager. */
+/** `isOthers`: dlm_controld leads the lock manager; undefined if that check times out. Node 1 is the local one. */
 async function ran(
-  isOthers: boolean,
+  isOthers: boolean | undefined,
   has: boolean,
   addresses: readonly string[] = ['1'],
 ): Promise<readonly string[]> {
@@ -27,8 +27,18 @@ async function ran(
     cancel: new AbortController().signal,
     ports: {
       clock: { now: () => 0 },
-      commands: { run: async () => ({ kind: 'exited', code: isOthers ? 0 : 1, stdout: '', stderr: '' }) },
-      files: { list: async () => addresses },
+      commands: {
+        run: async () => ({
+          kind: isOthers === undefined ? 'timed-out' : 'exited',
+          code: isOthers ? 0 : 1,
+          stdout: '',
+          stderr: '',
+        }),
+      },
+      files: {
+        list: async () => addresses,
+        read: async (path: string) => Buffer.from(path.endsWith('/1/local') ? '1\n' : '0\n'),
+      },
     },
   } as unknown as Operation;
   const both = underLocks(agent('plain'), agent('led'));
@@ -47,5 +57,10 @@ describe('a resource with locks', () => {
   it('gets what it needs where Picket leads them, and is not started before the kernel has an address', async () => {
     expect(await ran(false, true)).toEqual(['led start', 'led stop']);
     expect(await ran(false, true, [])).toEqual([expect.stringContaining('knows no address'), 'led stop']);
+    expect(await ran(false, true, ['2'])).toEqual([expect.stringContaining('knows no address'), 'led stop']);
+  });
+
+  it('is not started on a guess about dlm_controld', async () => {
+    expect(await ran(undefined, true)).toEqual([expect.stringContaining('cannot determine'), 'led stop']);
   });
 });
