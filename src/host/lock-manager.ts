@@ -5,7 +5,7 @@
  * Those files are the kernel's memory and answer at once, so the daemon's own thread uses them: each trip to another one is long in
  * coming on a busy host, and the file systems stand still meanwhile. Only what waits for the lock manager itself goes to a thread.
  */
-import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -61,6 +61,8 @@ export function createLockManager(commands: Commands): LockManager {
 
   const members = (lockspace: string): readonly number[] => names(`${at(lockspace)}/nodes`).map(Number);
   const removeMember = (lockspace: string, id: number): void => remove(`${at(lockspace)}/nodes/${id}`);
+  const replayFile = (lockspace: string, id: number): string =>
+    `${at(lockspace)}/nodes/${id}/release_recover`;
 
   return {
     async isLedByOthers() {
@@ -70,7 +72,11 @@ export function createLockManager(commands: Commands): LockManager {
         env: ENVIRONMENT,
         timeout: LOAD_MS,
       });
-      return outcome.kind === 'exited' && outcome.code === 0;
+      if (outcome.kind === 'exited') return outcome.code === 0;
+      throw new HostError(
+        'EIO',
+        `cannot determine whether dlm_controld is in use (${outcome.kind}); retrying`,
+      );
     },
     async begin(cluster) {
       await ruleOnLinks();
@@ -105,13 +111,19 @@ export function createLockManager(commands: Commands): LockManager {
       }),
     // It waits until the kernel has ended what it recovers.
     stop: (lockspace) => write(`${KERNEL}/${lockspace}/control`, '0'),
-    async start(lockspace, next, fresh) {
+    async start(lockspace, next, fresh, clean) {
       const before = members(lockspace);
       make(at(lockspace));
       // All nodes have to call it by the same number.
       set(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
       set(`${KERNEL}/${lockspace}/nodir`, '0');
-      for (const id of before) if (!next.includes(id) || fresh.includes(id)) removeMember(lockspace, id);
+      for (const id of before) {
+        if (next.includes(id) && !fresh.includes(id)) continue;
+        // The kernel reads the flag when the member is removed.
+        const replay = replayFile(lockspace, id);
+        if (!clean.includes(id) && existsSync(replay)) set(replay, '1');
+        removeMember(lockspace, id);
+      }
       for (const id of next) {
         if (before.includes(id) && !fresh.includes(id)) continue;
         const folder = `${at(lockspace)}/nodes/${id}`;
@@ -121,6 +133,8 @@ export function createLockManager(commands: Commands): LockManager {
       }
       set(`${KERNEL}/${lockspace}/control`, '1');
     },
+    replaysOnLeave: async (lockspace) =>
+      members(lockspace).some((id) => existsSync(replayFile(lockspace, id))),
     async settle(lockspace, how) {
       if (how !== 'joined') {
         for (const id of members(lockspace)) removeMember(lockspace, id);
@@ -154,7 +168,7 @@ async function ruleOnLinks(): Promise<void> {
 export function createEventReader(told: (event: LockspaceEvent) => void): (line: string) => void {
   let fields = new Map<string, string>();
   return (line) => {
-    const [, name = '', value = ''] = /^([A-Z]+)=(.*)$/.exec(line) ?? [];
+    const [, name = '', value = ''] = /^([A-Z_]+)=(.*)$/.exec(line) ?? [];
     if (name !== '') fields.set(name, value);
     if (line !== '') return;
     const event = eventOf(fields);
@@ -166,7 +180,8 @@ export function createEventReader(told: (event: LockspaceEvent) => void): (line:
 function eventOf(fields: ReadonlyMap<string, string>): LockspaceEvent | undefined {
   const [action, lockspace, number] = ['ACTION', 'LOCKSPACE', 'SEQNUM'].map((name) => fields.get(name));
   if (lockspace === undefined || (action !== 'online' && action !== 'offline')) return undefined;
-  return { lockspace, joins: action === 'online', number: Number(number) };
+  const event = { lockspace, joins: action === 'online', number: Number(number) };
+  return (fields.get('RELEASE_RECOVER') ?? '0') === '0' ? event : { ...event, withdrawn: true };
 }
 
 /** Address as the kernel's structure sockaddr_in or sockaddr_in6 has it; the port is the lock manager's own. */

@@ -31,8 +31,21 @@ export interface LockManager {
   removePeer(id: number): Promise<void>;
   /** From now on nobody here gets a lock in it. Resolves when that is so. */
   stop(lockspace: string): Promise<void>;
-  /** Lets it go on among these members. `fresh`: those that have joined since its last start. */
-  start(lockspace: string, members: readonly number[], fresh: readonly number[]): Promise<void>;
+  /**
+   * Starts it with these members. `fresh`: those that have joined since its last start. `clean`: those that unmounted normally.
+   * A kernel that `replaysOnLeave` replays the journal of every other member that is removed.
+   */
+  start(
+    lockspace: string,
+    members: readonly number[],
+    fresh: readonly number[],
+    clean: readonly number[],
+  ): Promise<void>;
+  /**
+   * Whether this kernel can replay the journal of a node that leaves the lockspace and stays up (`release_recover`, Linux 6.18 and later).
+   * False before the first start of the lockspace.
+   */
+  replaysOnLeave(lockspace: string): Promise<boolean>;
   /** Ends the wait of who joins or leaves here; `refused`: that fails. Where nobody waits, it ends the next wait. */
   settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void>;
 }
@@ -56,6 +69,8 @@ export interface LockPeer {
 export interface LockspaceEvent {
   readonly lockspace: string;
   readonly joins: boolean;
+  /** It leaves with a journal that the other nodes must replay (`RELEASE_RECOVER`): GFS2 has withdrawn, on Linux 6.19 or later. */
+  readonly withdrawn?: true;
   /** Grows with each event since the boot. */
   readonly number: number;
 }

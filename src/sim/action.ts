@@ -3,10 +3,12 @@
  * operators do. A list of actions with times is a scenario; scenarios come from scenario files and from seeds. Data
  * only.
  */
+
 import type { RestrictVerb, ServiceVerb } from '#src/cluster/api/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Errno, InterfaceMode, SocketCall } from './interfaces.ts';
 import type { KeyFile } from './key-files.ts';
+import type { KernelVersion } from './lock-manager.ts';
 
 /** Id of a node. */
 type At = number;
@@ -135,6 +137,8 @@ export type Action =
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }
   /** An operator decides that this node's copy of a DRBD resource counts. */
   | { readonly kind: 'use-data'; readonly node: At; readonly resource: string }
+  /** The kernel of a node; see LockWorld.install. */
+  | { readonly kind: 'kernel'; readonly node: At; readonly version: KernelVersion }
   /** An operator mounts a cluster file system of which Picket knows nothing, or unmounts it. */
   | { readonly kind: 'mount' | 'unmount'; readonly node: At; readonly resource: string }
   /** An operator reads the status there, and follows one of the commands it proposes to the letter; see advice.ts. */

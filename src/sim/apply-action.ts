@@ -107,6 +107,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return confirmDown(parts, what);
     case 'confirm-blindly':
       return type(parts, { ...what, kind: 'confirm-down' });
+    case 'kernel':
+      return world.locks.install(what.node, what.version);
     case 'mount':
     case 'unmount':
       world.locks[what.kind](what.node, what.resource, () => {});
@@ -208,9 +210,10 @@ function moveByHand(world: World, { service, target }: Of<'by-hand'>): boolean {
   return isThere && reaches && world.services.moveByHand(service, from, target);
 }
 
-function behave({ services }: World, { service, node, operation, manner }: Of<'behave'>): boolean {
+function behave({ services, locks }: World, { service, node, operation, manner }: Of<'behave'>): boolean {
   const before = services.manners(service, node);
   services.behave(service, node, { ...before, [operation]: manner });
+  if (operation === 'monitor' && manner === 'withdrawn') locks.withdraw(node, service);
   return (before[operation] ?? 'ok') !== manner;
 }
 

@@ -1,7 +1,7 @@
 /**
  * The lock managers of simulated kernels, with file systems on them (`simfs`), and the rules for those: one that goes on while a
  * node has it that the others are not told of is written twice (S2); so is one with different members (S4); and without the
- * journal of a node that died in the middle, acknowledged writes are lost (S6).
+ * journal of a node that died or withdrew, acknowledged writes are lost (S6).
  */
 import {
   type Cancel,
@@ -18,6 +18,9 @@ import type { Dice } from './random.ts';
 
 export const MOUNT_PROGRAM = 'sim_mount';
 
+/** From 6.19 on, a withdrawn GFS2 leaves its lockspace with a dirty journal, and the kernel can be asked to replay such a journal. */
+export type KernelVersion = '6.1' | '6.19';
+
 export interface LockWorld {
   /** The lock manager of a host, as one run of its daemon sees it. */
   port(node: number, life: Life): LockManager;
@@ -28,6 +31,10 @@ export interface LockWorld {
   /** `done`: whether it is mounted now. */
   mount(node: number, name: string, done: (ok: boolean) => void): void;
   unmount(node: number, name: string, done: () => void): void;
+  /** The file system that `service` has mounted there withdraws. */
+  withdraw(node: number, service: string): void;
+  /** Takes effect at the next boot, or immediately if the node has mounted nothing yet. Returns whether the version differs. */
+  install(node: number, version: KernelVersion): boolean;
   powerLost(node: number): void;
   /** A file system that still waits though everything was repaired; undefined when none does. */
   wrong(): string | undefined;
@@ -56,6 +63,7 @@ interface Lockspace {
 }
 
 interface Kernel {
+  version: KernelVersion;
   readonly peers: Map<number, object>;
   readonly lockspaces: Map<string, Lockspace>;
   readonly events: LockspaceEvent[];
@@ -71,8 +79,11 @@ const CALL: readonly [Millis, Millis] = [1, 20];
 
 export function createLockWorld({ timeline, dice, nodes, report, excused, begins }: LockParts): LockWorld {
   let mounted: string | undefined;
-  const kernels = new Map(nodes.map((node) => [node, newKernel()]));
-  /** Nodes that died with the file system mounted, and whose journals nobody has replayed. */
+  const kernels = new Map(nodes.map((node) => [node, newKernel('6.1')]));
+  const installed = new Map<number, KernelVersion>();
+  /** The file system of each service that was started. */
+  const fileSystems = new Map<string, string>();
+  /** Nodes that withdrew or died with the file system mounted, and whose journals nobody has replayed. */
   const journals = new Map<string, Set<number>>();
   const kernelOf = (node: number): Kernel => kernels.get(node) as Kernel;
   const dirty = (name: string): Set<number> => {
@@ -81,9 +92,9 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     return found;
   };
 
-  function tell(node: number, lockspace: string, joins: boolean): void {
+  function tell(node: number, lockspace: string, joins: boolean, withdrawn?: true): void {
     const { events, listeners } = kernelOf(node);
-    const event = { lockspace, joins, number: events.length + 1 };
+    const event = { lockspace, joins, number: events.length + 1, ...(withdrawn && { withdrawn }) };
     events.push(event);
     for (const listener of [...listeners]) listener(event);
   }
@@ -114,10 +125,24 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
       return;
     }
     lockspace.waiting.add(done);
-    if (lockspace.phase === 'leaving') return;
+    if (lockspace.phase === 'in') leave(node, name, lockspace);
+  }
+
+  function leave(node: number, name: string, lockspace: Lockspace, withdrawn?: true): void {
+    const { held } = kernelOf(node);
     lockspace.phase = 'leaving';
-    tell(node, name, false);
-    if (lockspace.isAnswered) settle(node, name, 'left');
+    // Without a program that holds the lockspaces, the kernel sends no event and does not wait.
+    if (held) tell(node, name, false, withdrawn);
+    if (!held || lockspace.isAnswered) settle(node, name, 'left');
+  }
+
+  function withdraw(node: number, service: string): void {
+    const { version, lockspaces } = kernelOf(node);
+    const name = fileSystems.get(service) ?? '';
+    const lockspace = lockspaces.get(name);
+    if (version === '6.1' || lockspace?.phase !== 'in') return;
+    dirty(name).add(node);
+    leave(node, name, lockspace, true);
   }
 
   function settle(node: number, name: string, how: 'joined' | 'left' | 'refused'): void {
@@ -157,13 +182,13 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     }
   }
 
-  /** Replays the journals of nodes that the kernel takes for dead; the first to mount replays all. */
-  function recover(node: number, name: string, before: Lockspace['members'], gone: readonly number[]): void {
-    const isFirst =
-      before.size === 0 &&
-      [...kernels.values()].every(({ lockspaces }) => lockspaces.get(name)?.phase !== 'in');
+  /** Replays the journals of nodes that the kernel takes for dead, and of those in `flagged`; the first to mount replays all. */
+  function recover(node: number, name: string, gone: readonly number[], flagged: readonly number[]): void {
+    const before = find(node, name).members;
+    const isFirst = [...kernels.values()].every(({ lockspaces }) => lockspaces.get(name)?.phase !== 'in');
     if (isFirst) dirty(name).clear();
     for (const id of gone) if (before.get(id) !== kernelOf(node).peers.get(id)) dirty(name).delete(id);
+    if (kernelOf(node).version !== '6.1') for (const id of flagged) dirty(name).delete(id);
     const lost = gone.filter((id) => dirty(name).has(id));
     if (lost.length > 0 && !excused())
       report('S6', `${name} goes on on node ${node} without the journal of node ${lost.join(', ')}`);
@@ -229,24 +254,30 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
           call(() => {
             find(node, name).runs = false;
           }),
-        start: (name, members, fresh) =>
+        start: (name, members, fresh, clean = []) =>
           call(() => {
             const lockspace = find(node, name);
-            if (lockspace.runs) throw new HostError('EINVAL', `${name} was not stopped before its start`);
+            // The kernel ignores such a start without an error, and keeps its old members.
+            if (lockspace.runs)
+              return report('S4', `${name} was not stopped before its start on node ${node}`);
             const before = lockspace.members;
             const { peers } = kernelOf(node);
             const gone = [...before.keys()].filter((id) => !members.includes(id) || fresh.includes(id));
-            recover(node, name, before, gone);
+            // The kernel overlooks the flag of a member that is added again.
+            const flagged = gone.filter((id) => !clean.includes(id) && !members.includes(id));
+            recover(node, name, gone, flagged);
             lockspace.members = new Map(members.map((id) => [id, peers.get(id)]));
             lockspace.runs = true;
             judge(node, name, members);
           }),
+        replaysOnLeave: async () => kernelOf(node).version !== '6.1',
         settle: (name, how) => call(() => settle(node, name, how)),
       };
     },
     program: (node, service) => (run) => {
       const [op = '', id = '', name = ''] = run.command.args;
       if (op === 'start') {
+        fileSystems.set(id, name);
         begins(id, node);
         mountFirst(node, name, run, service);
       } else if (op !== 'stop') service(run);
@@ -262,10 +293,17 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     letsGoOn: (service, node) => mounted === `${service}@${node}`,
     mount,
     unmount,
+    withdraw,
+    install(node, version) {
+      const before = installed.get(node) ?? '6.1';
+      installed.set(node, version);
+      if (kernelOf(node).events.length === 0) kernelOf(node).version = version;
+      return before !== version;
+    },
     powerLost(node) {
       for (const [name, { phase, members }] of kernelOf(node).lockspaces)
         if (phase === 'in' && members.size > 0) dirty(name).add(node);
-      kernels.set(node, newKernel());
+      kernels.set(node, newKernel(installed.get(node) ?? '6.1'));
     },
     wrong() {
       for (const [node, { lockspaces }] of kernels)
@@ -292,8 +330,8 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
   }
 }
 
-function newKernel(): Kernel {
-  return { peers: new Map(), lockspaces: new Map(), events: [], listeners: new Set(), held: false };
+function newKernel(version: KernelVersion): Kernel {
+  return { version, peers: new Map(), lockspaces: new Map(), events: [], listeners: new Set(), held: false };
 }
 
 function newLockspace(): Lockspace {

@@ -34,7 +34,7 @@ export interface World {
   readonly drbd: DrbdWorld;
   /** See DirectiveInvariants. */
   lifting(): void;
-  readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount'>;
+  readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
   readonly hosts: readonly SimHost[];
   readonly pingTarget: Outsider;
   readonly witness: Outsider;

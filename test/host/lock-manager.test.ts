@@ -32,6 +32,15 @@ SEQNUM=${number}
     ]);
   });
 
+  it('marks the leave of a withdrawn file system', () => {
+    const leave = (flag: number): string =>
+      block('offline', 7).replace('LOCKSPACE', `RELEASE_RECOVER=${flag}\nLOCKSPACE`);
+    expect(read(leave(0) + leave(1))).toEqual([
+      { lockspace: 'images', joins: false, number: 7 },
+      { lockspace: 'images', joins: false, number: 7, withdrawn: true },
+    ]);
+  });
+
   it('that is not complete yet waits for its end', () => {
     expect(read('ACTION=online\nLOCKSPACE=images\nSEQNUM=7')).toEqual([]);
   });
@@ -65,6 +74,11 @@ describe('the program that holds the lockspaces', () => {
   it.each(['listens', 'has ended'] as const)('is waited for until it %s', async (then) =>
     expect(await reached(then)).toBe(then),
   );
+});
+
+it('a check for dlm_controld that times out is not taken for its absence', async () => {
+  const commands = { run: async () => ({ kind: 'timed-out' }) } as unknown as Commands;
+  await expect(createLockManager(commands).isLedByOthers()).rejects.toThrow('cannot determine');
 });
 
 describe('an address', () => {

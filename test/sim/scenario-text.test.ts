@@ -51,6 +51,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   }),
   mtu: one('mtu', { link: LINK, bytes: fc.nat(9_000) }),
   key: one('key', { node: NODE, file: fc.constantFrom('shared', 'own', 'other-cluster') }),
+  kernel: one('kernel', { node: NODE, version: fc.constantFrom('6.1', '6.19') }),
   reinstall: one('reinstall', { node: NODE }),
   loss: one('loss', { lost: SHARE, doubled: SHARE, late: SHARE }),
   latency: one('latency', { ms: MS }),

@@ -192,11 +192,21 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await replays(host)).toBe(2);
   });
 
-  test('GFS2 withdraws on its host: the guest starts on the other one, which resets the host', async () => {
+  test('GFS2 withdraws on its host: the peer replays its journal, starts the guest, and resets the host', async () => {
     const [host, starts] = [await guest.place(), await guest.starts()];
     const peer = peerOf(host);
+    await whole(host);
+    const [before, orders] = [await replays(peer), await ordersOf(lab)];
+    // Frozen, the file system is not monitored. The replay therefore cannot be the result of the reset.
+    await shell(peer, 'picket freeze storage');
+    const sum = await write(host);
     isWithdrawn = true;
     await shell(host, 'echo 1 >/sys/fs/gfs2/vm:images/withdraw');
+    await writeOnce(lab, peer, `/images/${host}.held`);
+    expect(await replays(peer)).toBe(before + 1);
+    expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
+    expect(await ordersOf(lab)).toEqual(orders);
+    await shell(peer, 'picket thaw storage');
     await guest.runsOn(peer);
     expect(await guest.starts()).toBe(starts + 1);
     await guest.returned(host);

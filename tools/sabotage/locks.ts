@@ -86,4 +86,28 @@ export const LOCKS: readonly Sabotage[] = [
     seeds: 0,
     scenario: 'node-stays-with-a-mount-of-an-operator',
   },
+  {
+ name: 'withdrawal-taken-for-an-unmount',
+ what: 'The flag of a withdrawal is dropped, so no node replays the dirty journal.',
+ rules: ['S6'],
+ patches: [{
+ file: 'cluster/lockspaces/keeper.ts', find: 'if (event.withdrawn) unnoted.add(event.lockspace);', replace: '' }],
+ seeds: 0,
+ scenario: 'withdrawn-journal-is-replayed' },
+  {
+ name: 'old-kernel-continues-after-a-withdrawal',
+ what: 'A kernel that cannot replay the journal of a live node does not wait for its fence.',
+ rules: ['S6'],
+ patches: [{
+ file: 'cluster/lockspaces/plan.ts', find: ', ...needFence]', replace: ']' }],
+ seeds: 0,
+ scenario: 'withdrawn-journal-waits-for-the-fence' },
+  {
+ name: 'withdrawal-forgotten-by-a-restart',
+ what: 'A new daemon does not read the withdrawals that its predecessor noted.',
+ rules: ['S6'],
+ patches: [{
+ file: 'cluster/lockspaces/notes.ts', find: '{ ...NO_NOTES, ...stored }', replace: '{ ...NO_NOTES, ...stored, withdrawn: [] }' }],
+ seeds: 0,
+ scenario: 'withdrawal-outlasts-the-daemon' },
 ];

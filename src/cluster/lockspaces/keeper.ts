@@ -68,6 +68,10 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   const file = createLockspaceNotes(deps.files, `${deps.runFolder}/lockspaces.json`, deps.boot);
   /** The last event of each lockspace. */
   const events = new Map<string, LockspaceEvent>();
+  /** Withdrawals that are not in the notes yet. */
+  const unnoted = new Set<string>();
+  /** Lockspaces that the kernel may have started although the notes lack them. It would silently ignore another start without a stop. */
+  const halfStarted = new Set<string>();
   let notes: LockspaceNotes = NO_NOTES;
   /** Whether it is known what an earlier daemon noted, or that nothing here is Picket's. */
   let isRead = false;
@@ -93,9 +97,40 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   async function note(change: Partial<LockspaceNotes>): Promise<void> {
-    const next = { ...notes, ...change };
+    const next = { ...notes, withdrawn: withdrawn(), ...change };
+    const added = [...unnoted];
     await file.write(next);
     notes = next;
+    for (const name of added) unnoted.delete(name);
+  }
+
+  function withdrawn(): readonly string[] {
+    return [...new Set([...notes.withdrawn, ...unnoted])];
+  }
+
+  /** Names of the lockspaces in which other nodes may still count this node as a member. */
+  function names(): readonly string[] {
+    return [...new Set([...Object.keys(notes.started), ...withdrawn()])];
+  }
+
+  /**
+   * While no program holds the lockspaces, the kernel leaves one without an event. On a kernel where a withdrawal leaves the
+   * lockspace, that may have been one.
+   */
+  async function noteVanished(found: ReadonlyMap<string, unknown>): Promise<void> {
+    for (const name of Object.keys(notes.started)) {
+      if (found.has(name) || phaseOf(name) === 'leaving') continue;
+      if (await lockManager.replaysOnLeave(name)) unnoted.add(name);
+      const { [name]: _, ...started } = notes.started;
+      await note({ started });
+    }
+  }
+
+  function phaseOf(lockspace: string): Lockspace['phase'] {
+    if (withdrawn().includes(lockspace)) return 'withdrawn';
+    const event = events.get(lockspace);
+    if (event === undefined || !isPending(event)) return 'in';
+    return event.joins ? 'joining' : 'leaving';
   }
 
   async function begin(): Promise<void> {
@@ -113,6 +148,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     isRead = true;
     await lockManager.begin(deps.config().name);
     if (notes.answering !== undefined) await tellKernel(notes.answering);
+    await noteVanished(lockspaces);
+    for (const [name, members] of lockspaces) if (members.length > 0) halfStarted.add(name);
     const isUnclear = notes.taking === true;
     await note({ taking: true });
     // Who began to join before anybody listened is not told of.
@@ -160,6 +197,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   function told(event: LockspaceEvent): void {
     events.set(event.lockspace, event);
     if (!isPending(event)) return;
+    if (event.withdrawn) unnoted.add(event.lockspace);
     deps.changed();
     clock.after(event.joins ? JOIN_MS : LEAVE_MS, () => void inTurn(() => giveUp(event)).catch(complain));
   }
@@ -168,7 +206,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     return number > (notes.settled[lockspace] ?? 0);
   }
 
-  /** Nobody leads the lockspace. Who wants to leave it has no lock there any more, and needs nobody's consent. */
+  /** Nobody leads the lockspace. Who wants to leave it has no lock there any more, and needs nobody's consent; a withdrawal stays in the notes. */
   async function giveUp(event: LockspaceEvent): Promise<void> {
     const { lockspace, joins } = event;
     if (state === 'over' || events.get(lockspace) !== event || !isPending(event)) return;
@@ -199,14 +237,19 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
 
   async function look(): Promise<readonly Lockspace[]> {
     const found = await lockManager.lockspaces();
-    return [...found].flatMap(([name, members]): readonly Lockspace[] => {
-      const event = events.get(name);
-      const phase = event === undefined || !isPending(event) ? 'in' : event.joins ? 'joining' : 'leaving';
-      if (phase === 'joining') return [{ name, phase, round: undefined, members: [], stopped: false }];
+    await noteVanished(found);
+    const replaying = new Set<string>();
+    for (const name of found.keys()) if (await lockManager.replaysOnLeave(name)) replaying.add(name);
+    return [...new Set([...found.keys(), ...withdrawn()])].flatMap((name): readonly Lockspace[] => {
+      // A withdrawal hides a new mount: the kernels replay nothing for a member that is removed and added in the same start.
+      const phase = phaseOf(name);
+      if (phase === 'joining' || phase === 'withdrawn')
+        return [{ name, phase, round: undefined, members: [], stopped: false }];
       const started = notes.started[name];
-      if (started !== undefined) return [{ name, phase, ...started }];
+      if (started !== undefined)
+        return [{ name, phase, ...started, replays: replaying.has(name), clean: phase === 'leaving' }];
       // Somebody has just begun to join, and is about to say so.
-      if (members.length === 0) return [];
+      if (found.get(name)?.length === 0) return [];
       throw new HostError('ENOENT', `nobody knows who else has the lockspace ${name}: ${reboot()}`);
     });
   }
@@ -217,7 +260,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     await note({
       started: { ...notes.started, ...Object.fromEntries(stopped) } as LockspaceNotes['started'],
     });
-    await Promise.all(had.map((name) => lockManager.stop(name)));
+    const mayRun = (name: string): boolean =>
+      had.includes(name) || (halfStarted.has(name) && phaseOf(name) === 'joining');
+    await Promise.all(lockspaces.filter(mayRun).map((name) => lockManager.stop(name)));
     // Before any of them goes on: a kernel refuses a node that it does not know, and is asked again 5 s later.
     for (const [id, boot] of boots) await introduce(id, boot);
   }
@@ -225,14 +270,23 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   async function start(order: Extract<LockspaceOrder, { step: 'start' }>): Promise<void> {
     const { round, off } = order;
     for (const id of off) await forget(id);
-    for (const { name, members, fresh, left } of order.lockspaces) {
-      if (left.includes(deps.self)) await settle(name, 'left');
+    for (const { name, members, fresh, left, clean = [] } of order.lockspaces) {
+      if (left.includes(deps.self)) await leave(name);
       else if (members.includes(deps.self)) {
-        await lockManager.start(name, members, fresh);
+        if (phaseOf(name) === 'withdrawn') throw new HostError('EBUSY', `GFS2 has withdrawn from ${name}`);
+        halfStarted.add(name);
+        await lockManager.start(name, members, fresh, clean);
         await note({ started: { ...notes.started, [name]: { round, members, stopped: false } } });
+        halfStarted.delete(name);
         if (fresh.includes(deps.self)) await settle(name, 'joined');
       }
     }
+  }
+
+  async function leave(name: string): Promise<void> {
+    await settle(name, 'left');
+    if (phaseOf(name) === 'withdrawn')
+      await note({ withdrawn: withdrawn().filter((other) => other !== name) });
   }
 
   async function forget(id: NodeId): Promise<void> {
@@ -285,9 +339,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
         if (!(error instanceof HostError)) throw error;
         return { problem: error.message };
       }),
-    isAwaited: () => state === 'on' && [...events.values()].some(isPending),
-    names: () => Object.keys(notes.started),
-    mayHaveAny: () => (isRead ? Object.keys(notes.started).length > 0 : deps.isNeeded()),
+    isAwaited: () => state === 'on' && ([...events.values()].some(isPending) || withdrawn().length > 0),
+    names,
+    mayHaveAny: () => (isRead ? names().length > 0 : deps.isNeeded()),
     warnings: () => (problem === undefined ? [] : [`lock manager: ${problem}`]),
     stop() {
       state = 'over';

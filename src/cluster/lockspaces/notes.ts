@@ -13,6 +13,8 @@ export interface LockspaceNotes {
   readonly started: Readonly<Record<string, StartNote>>;
   /** Number of the last event of each lockspace that was settled. */
   readonly settled: Readonly<Record<string, number>>;
+  /** Lockspaces that this node left with a dirty journal, until the coordinator confirms that the others replay it. */
+  readonly withdrawn: readonly string[];
   /** The answer to an event that may not have reached the kernel. */
   readonly answering?: Answering | undefined;
   /** Whether a daemon was about to learn if they stand still: who asks again is not told any more. */
@@ -40,7 +42,7 @@ export interface LockspaceNoteFile {
   write(notes: LockspaceNotes): Promise<void>;
 }
 
-export const NO_NOTES: LockspaceNotes = { peers: {}, started: {}, settled: {} };
+export const NO_NOTES: LockspaceNotes = { peers: {}, started: {}, settled: {}, withdrawn: [] };
 
 export function createLockspaceNotes(
   files: Pick<Files, 'read' | 'writeDurably'>,

@@ -33,6 +33,8 @@ export interface LockspaceStart {
   readonly members: readonly NodeId[];
   readonly fresh: readonly NodeId[];
   readonly left: readonly NodeId[];
+  /** See LockspacePlan. Earlier versions omit it, so that every journal is replayed. */
+  readonly clean?: readonly NodeId[];
 }
 
 export type LockspaceAnswer =
@@ -43,7 +45,7 @@ export type LockspaceAnswer =
    */
   | { readonly problem: string; readonly foreign?: boolean };
 
-const PHASES: readonly string[] = ['joining', 'in', 'leaving'];
+const PHASES: readonly string[] = ['joining', 'in', 'leaving', 'withdrawn'];
 
 /** Answer of a member: an older version says something else, and its kernel may have lockspaces that dlm_controld leads. */
 export function readAnswer(value: unknown): LockspaceAnswer {

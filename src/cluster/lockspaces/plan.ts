@@ -10,14 +10,21 @@ export type Round = readonly [view: number, count: number];
 /** A lockspace as one node has it. */
 export interface Lockspace {
   readonly name: string;
-  /** `joining`, `leaving`: a mount or an unmount on that node waits for it. */
-  readonly phase: 'joining' | 'in' | 'leaving';
+  /**
+   * `joining`, `leaving`: a mount or an unmount on that node waits for it. `withdrawn`: the node has left with a dirty journal. An earlier
+   * version as coordinator rejects that phase, treats the node as unreachable, and therefore waits for its fence.
+   */
+  readonly phase: 'joining' | 'in' | 'leaving' | 'withdrawn';
   /** Its last start there; undefined before the first. */
   readonly round: Round | undefined;
   /** Members that it was told then. */
   readonly members: readonly NodeId[];
   /** Whether it was stopped since. */
   readonly stopped: boolean;
+  /** Whether the node can replay the journal of a withdrawn node that is still up. Earlier versions cannot, and omit the field. */
+  readonly replays?: boolean;
+  /** Whether the node is leaving after a normal unmount. Earlier versions cannot distinguish that from a withdrawal, and omit the field. */
+  readonly clean?: boolean;
 }
 
 export interface LockspacesSeen {
@@ -38,6 +45,12 @@ export interface LockspacePlan {
   /** Members that join with this round, and nodes that leave. */
   readonly fresh: readonly NodeId[];
   readonly left: readonly NodeId[];
+  /** The nodes of `left` that unmounted normally. The journal of any other former member is replayed. */
+  readonly clean: readonly NodeId[];
+  /** The nodes of `left` that withdrew. */
+  readonly withdrawn: readonly NodeId[];
+  /** Members that can replay the journal of a withdrawn node only after that node is fenced. */
+  readonly cannotReplay: readonly NodeId[];
   /** Nodes that still have it, though it went on without them: only a reboot helps them. */
   readonly evicted: readonly NodeId[];
   /** Whether a member has it stopped. */
@@ -74,7 +87,12 @@ function planOne(
   const stays = started.filter((one) => one.phase === 'in' && !isEvicted(one));
   const fresh = nodesOf(onNodes.filter(({ phase }) => phase === 'joining'));
   const members = sorted([...nodesOf(stays), ...fresh]);
-  const left = nodesOf(onNodes.filter(({ phase }) => phase === 'leaving'));
+  const leaving = onNodes.filter(({ phase }) => phase === 'leaving');
+  const clean = nodesOf(leaving.filter((one) => one.clean === true));
+  const withdrawn = nodesOf(onNodes.filter(({ phase }) => phase === 'withdrawn'));
+  const left = sorted([...nodesOf(leaving), ...withdrawn]);
+  const cannotReplay = withdrawn.length === 0 ? [] : nodesOf(stays.filter((one) => one.replays !== true));
+  const needFence = cannotReplay.length === 0 ? [] : withdrawn;
   const evicted = nodesOf(started.filter(isEvicted));
   const before = sorted([...new Set(started.flatMap((one) => one.members))]);
   const silent = [...seen].flatMap(([node, lockspaces]) => (lockspaces === undefined ? [node] : []));
@@ -82,7 +100,7 @@ function planOne(
   // Where nobody has it yet, anybody may. So it is where it was stopped: another node may have joined with the start that did not arrive.
   const anybody = started.every(({ stopped }) => stopped);
   const holders = anybody ? [...unclear] : before.filter((node) => unclear.has(node));
-  const waitsFor = sorted([...new Set([...holders, ...evicted])]);
+  const waitsFor = sorted([...new Set([...holders, ...evicted, ...needFence])]);
   const isSettled =
     fresh.length === 0 &&
     left.length === 0 &&
@@ -91,8 +109,17 @@ function planOne(
   const kind = isSettled ? 'settled' : waitsFor.length > 0 ? 'waits' : 'round';
   const isStopped = stays.some(({ stopped }) => stopped);
   return {
-    ...{ name, members, kind, waitsFor: isSettled ? [] : waitsFor },
-    ...{ fresh, left, evicted, stopped: isStopped },
+    name,
+    members,
+    kind,
+    waitsFor: isSettled ? [] : waitsFor,
+    fresh,
+    left,
+    clean,
+    withdrawn,
+    cannotReplay,
+    evicted,
+    stopped: isStopped,
   };
 }
 

@@ -91,20 +91,32 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
     // A stop may take long, and what was recorded when it began may have turned out wrong.
     if (isUnanswered(stopped) || !deps.mayDecide()) return false;
     count += 1;
-    const started = await all((node) => {
-      const here = due.filter((plan) => plan.members.includes(node) || plan.left.includes(node));
-      if (here.length === 0) return undefined;
-      const lockspaces = here.map(({ name, members: next, fresh, left }) => ({
-        name,
-        members: next,
-        fresh,
-        left,
-      }));
+    const started = await start(
+      due,
+      (plan, node) => [...plan.members, ...plan.left].includes(node) && !plan.withdrawn.includes(node),
+    );
+    if (isUnanswered(started) || isOver) return isDue;
+    // A withdrawn node is the only record of its dirty journal, so it is released last.
+    const isWithdrawn = due.some((plan) => plan.withdrawn.length > 0);
+    if (isWithdrawn && isUnanswered(await start(due, (plan, node) => plan.withdrawn.includes(node))))
+      return isDue;
+    // Look again: others may have joined meanwhile.
+    isDue = true;
+    return true;
+  }
+
+  /** Sends each member the start of the lockspaces that concern it. */
+  function start(
+    due: readonly LockspacePlan[],
+    concerns: (plan: LockspacePlan, node: NodeId) => boolean,
+  ): Promise<LockspacesSeen['seen']> {
+    return all((node) => {
+      const lockspaces = due
+        .filter((plan) => concerns(plan, node))
+        .map(({ name, members: next, fresh, left, clean }) => ({ name, members: next, fresh, left, clean }));
+      if (lockspaces.length === 0) return undefined;
       return { epoch, step: 'start', round: [epoch.number, count], lockspaces, off: deps.off() };
     });
-    // Look again: others may have joined meanwhile.
-    if (!isUnanswered(started)) isDue = true;
-    return isDue;
   }
 
   async function run(): Promise<void> {

@@ -1,4 +1,6 @@
 /** What status shows of the lockspaces, by what the coordinator has seen of them on all members. Pure. */
+import { picket } from '#src/advice/picket.ts';
+import { commandLine } from '#src/advice/step.ts';
 import type { LockspaceStatus, Wait } from '#src/cluster/api/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -30,7 +32,7 @@ export function showLockspaces(input: ShownInput): ShownLockspaces {
   return {
     lockspaces: shown.map(({ lockspace }) => lockspace),
     waits: shown.flatMap(({ plan, lockspace }) =>
-      lockspace.waitsFor.length === 0 ? [] : [waitOf(lockspace, plan.evicted.map(input.nodeName))],
+      lockspace.waitsFor.length === 0 ? [] : [waitOf(lockspace, plan, input)],
     ),
   };
 }
@@ -52,7 +54,7 @@ function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
   return {
     ...{ name, state, nodes: nodes.map(nodeName), waitsFor },
     since: last?.since ?? now,
-    why: isRunning ? '' : whyBlocked(waitsFor, input.undecided),
+    why: isRunning ? '' : whyBlocked(plan, input),
   };
 }
 
@@ -65,15 +67,36 @@ function isComplete(
   return !isAsked && waitsFor.length > 0 && waitsFor.every((node) => restarting.has(node));
 }
 
-function whyBlocked(waitsFor: readonly string[], undecided: string | undefined): string {
-  if (waitsFor.length > 0) return `${waitsFor.join(', ')} may still have it`;
+function whyBlocked(
+  { waitsFor, withdrawn, cannotReplay }: LockspacePlan,
+  { nodeName, undecided }: ShownInput,
+): string {
+  const names = (nodes: readonly NodeId[]): string => nodes.map(nodeName).join(', ');
+  if (cannotReplay.length > 0)
+    return `GFS2 has withdrawn on ${names(withdrawn)}, and the kernel or Picket on ${names(cannotReplay)} is too old to replay its journal without a fence`;
+  if (waitsFor.length > 0) return `${names(waitsFor)} may still have it`;
   return undecided ?? 'its members change';
 }
 
-function waitOf({ name, since, waitsFor, why }: LockspaceStatus, evicted: readonly string[]): Wait {
-  const ends =
-    evicted.length > 0
-      ? `${evicted.join(', ')} has been rebooted: the others went on without it`
-      : `${waitsFor.join(', ')} is proven off, or answers`;
-  return { what: `the lockspace ${name} is blocked: ${why}`, since, until: null, ends };
+function waitOf(lockspace: LockspaceStatus, plan: LockspacePlan, { nodeName }: ShownInput): Wait {
+  const { name, since, why } = lockspace;
+  return {
+    what: `the lockspace ${name} is blocked: ${why}`,
+    since,
+    until: null,
+    ends: endOf(plan, nodeName),
+  };
+}
+
+function endOf(
+  { waitsFor, evicted, withdrawn, cannotReplay }: LockspacePlan,
+  nodeName: ShownInput['nodeName'],
+): string {
+  if (cannotReplay.length > 0) {
+    const commands = withdrawn.map((node) => commandLine(picket('fence', nodeName(node), '--reboot')));
+    return `${withdrawn.map(nodeName).join(', ')} is fenced; to do that now, run ${commands.join(' and ')}`;
+  }
+  return evicted.length > 0
+    ? `${evicted.map(nodeName).join(', ')} has been rebooted: the others went on without it`
+    : `${waitsFor.map(nodeName).join(', ')} is proven off, or answers`;
 }

@@ -162,6 +162,7 @@ const FORMS: { readonly [Kind in Action['kind']]: Form<Kind> } = {
     kind: 'use-data',
     pieces: [word('operator'), AT, word('use-data'), field('resource', resource)],
   },
+  kernel: { kind: 'kernel', pieces: [word('kernel'), AT, field('version', choice('6.1', '6.19'))] },
   mount: { kind: 'mount', pieces: [word('operator'), AT, word('mount'), field('resource', resource)] },
   unmount: { kind: 'unmount', pieces: [word('operator'), AT, word('unmount'), field('resource', resource)] },
   'confirm-down': {

@@ -19,12 +19,16 @@ function isAbout(seed: number): boolean {
 export function withdrawals(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
   const dice = createDice(seed ^ (SALT + 1));
   if (!isAbout(seed) || dice.chance(0.4)) return [];
-  return Array.from({ length: 1 + dice.below(2) }, () => {
+  const planned = Array.from({ length: 1 + dice.below(2) }, () => {
     const node = dice.pick(nodes);
     const service = `service:storage@node${node}`;
     const what = { kind: 'behave', service, node, operation: 'monitor', manner: 'withdrawn' } as const;
     return { at: 20_000 + dice.below(length - 20_000), what };
   });
+  const kernels = nodes
+    .filter(() => dice.chance(0.75))
+    .map((node) => ({ at: 0, what: { kind: 'kernel', node, version: '6.19' } as const }));
+  return [...kernels, ...planned];
 }
 
 export function withStorage(seed: number, cluster: RandomCluster): RandomCluster {

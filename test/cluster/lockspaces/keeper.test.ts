@@ -30,6 +30,7 @@ test('the program that holds them ends: the node still has them, and takes them 
       start: nothing,
       settle: nothing,
     },
+    replaysOnLeave: async () => false,
     peers: () => Promise.resolve([]),
     lockspaces: () => Promise.resolve(new Map([['images', followed.length === 0 ? [] : [1]]])),
     follow(_folder, told, ended) {
@@ -103,6 +104,7 @@ test('nobody held them, and that could not be noted: they count as stopped also 
   const lockManager = {
     ...{ isLedByOthers: async () => false, begin: async () => {}, addPeer: async () => {} },
     ...{ peers: async () => [1], lockspaces: async () => new Map([['images', [1]]]) },
+    replaysOnLeave: async () => false,
     // Who looks begins to hold them, so only the first is told that nobody did.
     follow: async () => {
       isFull = looks === 0;
@@ -145,6 +147,7 @@ function mounting() {
       lockManager: {
         ...{ begin: nothing, addPeer: nothing, removePeer: nothing, stop: nothing, start: nothing, settle },
         ...{ isLedByOthers: async () => false, peers: async () => [] },
+        replaysOnLeave: async () => false,
         lockspaces: async () => new Map([['images', members]]),
         async follow(_folder, told) {
           told({ lockspace: 'images', joins: true, number: 1 });

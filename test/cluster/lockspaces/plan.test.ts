@@ -115,3 +115,25 @@ describe('a lockspace', () => {
     expect(plan([...seen, [3, joins]])).toMatchObject({ kind: 'waits', waitsFor: [2] });
   });
 });
+
+describe('in a cluster that is half upgraded', () => {
+  const leaves = (fields: Partial<Lockspace>, remaining: Partial<Lockspace> = {}) =>
+    plan([
+      [1, has([3, 1], [1, 2], fields)],
+      [2, has([3, 1], [1, 2], remaining)],
+    ]);
+
+  it('a member that does not report that it can replay waits for the fence of a withdrawn node', () => {
+    expect(leaves({ phase: 'withdrawn' })).toMatchObject({ kind: 'waits', waitsFor: [1], cannotReplay: [2] });
+    expect(leaves({ phase: 'withdrawn' }, { replays: true })).toMatchObject({
+      kind: 'round',
+      left: [1],
+      clean: [],
+    });
+  });
+
+  it('a leave is clean only if the node reports so', () => {
+    expect(leaves({ phase: 'leaving' })).toMatchObject({ kind: 'round', left: [1], clean: [] });
+    expect(leaves({ phase: 'leaving', clean: true })).toMatchObject({ kind: 'round', left: [1], clean: [1] });
+  });
+});

@@ -62,3 +62,28 @@ test('only a member that has said so has no lockspace: a node outside the view m
   await rounds.underWay();
   expect([rounds.has(1), rounds.has(2)]).toEqual([false, true]);
 });
+
+test('a withdrawn node is released only after every member has started without it', async () => {
+  const timeline = createTimeline();
+  const images = { name: 'images', round: [1, 1], members: [1, 2], stopped: false, replays: true } as const;
+  const starts: number[] = [];
+  const rounds = createLockspaceRounds({
+    view: view(1, 1, 1, 2),
+    async order({ id }, { step }) {
+      if (step === 'start') starts.push(id);
+      if (step === 'start' && starts.length === 1) return { problem: 'the reply was lost' };
+      if (starts.includes(1)) return { lockspaces: [] };
+      return { lockspaces: [{ ...images, phase: id === 1 ? 'withdrawn' : 'in' }] };
+    },
+    mayDecide: () => true,
+    absent: () => new Set(),
+    off: () => [],
+    left: () => [],
+    changed: () => {},
+    clock: createClock(timeline, 0, { over: false }),
+  });
+  rounds.look();
+  await timeline.run(1_500, () => {});
+  expect(starts).toEqual([2, 2, 1]);
+  rounds.stop();
+});
