@@ -73,6 +73,23 @@ export interface Unready {
   readonly byHand?: boolean;
   /** Nothing of it is up on this node. */
   readonly down?: boolean;
+  /** The state of a replicated disk; absent for other types, and while the disk is not attached. */
+  readonly replica?: ReplicaState;
+}
+
+/** This node's copy of a replicated disk. */
+export interface ReplicaState {
+  /** The replication layer considers the copy usable. */
+  readonly upToDate: boolean;
+  /** The copy is incomplete until a resync has overwritten it. */
+  readonly inconsistent: boolean;
+  /** The copy accepts writes on this node. */
+  readonly writable: boolean;
+  /** All peers are connected. */
+  readonly connected: boolean;
+  /** The copy is up to date compared with the disk of a connected peer. */
+  readonly synchronized: boolean;
+  readonly peers: number;
 }
 
 /**

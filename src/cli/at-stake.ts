@@ -20,7 +20,7 @@ export function confirmDownWarning(status: StatusDocument, node: string): string
 
 /** What `picket drbd use-data` says before that; `cost`: the daemon's words. */
 export function useDataWarning(cost: string): string {
-  return `${cost}.\nWhatever was written on the other side after that is lost when it comes back.`;
+  return `${cost}.\nAnything written to the other copy after that is lost. Picket will not use that copy again until it has been resynced.`;
 }
 
 /** The text, in sentences. A node without a view knows only what it had in its records, and says so. */

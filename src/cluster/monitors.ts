@@ -1,9 +1,9 @@
 /** Monitors of this node beside its duties: peers, links, health checks, and fence devices that it may need. */
 
-import type { Unready } from '#src/agents/agent.ts';
 import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
 import type { EventFields, EventLog } from '#src/cluster/api/event-log.ts';
 import type { Warning } from '#src/cluster/api/status.ts';
+import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier, type NotifierDeps } from '#src/cluster/events/notifier.ts';
 import { peerEvent } from '#src/cluster/events/peer-events.ts';
 import { createPeerNews } from '#src/cluster/events/peer-news.ts';
@@ -73,8 +73,7 @@ export interface WatchesDeps {
     NotifierDeps['ports'];
   readonly dmiFolder: string | undefined;
   readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
-  /** See LocalServices.groundwork. */
-  readonly unready: () => ReadonlyMap<string, Unready>;
+  readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** What this node has found wrong with itself: the other members are told. */
   readonly ownWarnings: () => readonly Warning[];
   readonly events: EventLog;
@@ -143,7 +142,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const readiness = createPublisher({
     ...{ key: readinessKey(self), epoch, tell, clock },
     fact: () => {
-      const found = deps.unready();
+      const found = deps.copies.unready();
       return found.size === 0 ? undefined : readinessRecord(deps.boot, found);
     },
     isStored: (mine) => isToldNow(ledger(), self, mine),
@@ -316,7 +315,10 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   return {
     suspect: checkDevices,
-    readinessChanged: () => readiness.follow(),
+    readinessChanged() {
+      deps.copies.follow();
+      readiness.follow();
+    },
     start() {
       devices.start();
       links.start();
@@ -339,6 +341,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       unfence.follow();
       health.follow();
       deviceFacts.follow();
+      deps.copies.follow();
       readiness.follow();
       own.follow();
       loops.follow();

@@ -1,5 +1,6 @@
 /** Creates the controller for DRBD's calls from the parts of a node. */
 
+import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
 import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
 import {
   createDrbdController,
@@ -12,6 +13,7 @@ import { keepsPower } from '#src/config/fencing/storage-agents.ts';
 import { readsOn } from '#src/fencing/agents/power-reading.ts';
 import { readPower } from '#src/fencing/power-look.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Groundworks } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';
 
 /** Longest wait for a fence device that an operator's decision depends on. */
@@ -20,12 +22,14 @@ const READ_WITHIN_MS: Millis = 5_000;
 export interface NodeDrbdParts
   extends Pick<
     DrbdControllerDeps,
-    'config' | 'membership' | 'operators' | 'forward' | 'known' | 'ask' | 'fenceTimes' | 'clock' | 'log'
+    'config' | 'membership' | 'operators' | 'forward' | 'fenceTimes' | 'clock' | 'log'
   > {
   readonly node: Pick<
     NodeDeps,
-    'self' | 'drbd' | 'ports' | 'catalog' | 'runFolder' | 'events' | 'inSyncPath'
+    'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runFolder' | 'events' | 'inSyncPath'
   >;
+  readonly groundwork: Pick<Groundworks, 'known' | 'unready'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
   readonly quorum: () => QuorumController;
   readonly watches: () => Watches;
   readonly changeWithin: (longest: Millis) => Promise<void>;
@@ -37,6 +41,11 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
   return createDrbdController({
     ...parts,
     self: node.self,
+    known: () => parts.groundwork.known('drbd'),
+    unready: () => parts.groundwork.unready(),
+    ask: (...question) => parts.rpc().ask(...question),
+    tell: (report) => parts.rpc().tell(report),
+    boot: node.incarnation.boot,
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
     quorum: () => parts.quorum().now(),

@@ -109,7 +109,7 @@ export function nodeStatus(parts: NodeStatusParts): StatusDocument {
       ...parts.watches.warnings(),
       ...parts.quorum.warnings().map(plain),
       ...parts.configManager.warnings(),
-      ...parts.drbd.warnings().map(plain),
+      ...parts.drbd.warnings(),
       ...parts.lockspaces.warnings().map(plain),
     ],
     holds: config.nodes.flatMap(({ id }) => {

@@ -14,7 +14,7 @@ import { createNodeCommands, type NodeCommands } from '#src/cluster/commands/nod
 import { type ConfigManager, createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { DrbdController } from '#src/cluster/drbd/controller.ts';
-import { guardDrbd } from '#src/cluster/drbd/proven-off.ts';
+import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
 import { createEventDiff, type EventDiff } from '#src/cluster/events/ledger-events.ts';
 import { localEvent } from '#src/cluster/events/local-events.ts';
 import { viewEvent } from '#src/cluster/events/peer-events.ts';
@@ -114,7 +114,7 @@ export class Node implements ClusterControl {
     this.#eventDiff = createEventDiff((id) => this.#nodeName(id), deps.events);
     const guests = guardGuests(deps, () => this.guests.care);
     this.#local = createNodeServices(
-      { ...deps, agents: guardDrbd(guests, () => this.drbd.provenOff) },
+      { ...deps, agents: guardDrbd(guests, () => this.drbd) },
       this.#configManager,
       () => this.#config.services,
       (event) => this.#localEvent(event),
@@ -219,8 +219,8 @@ export class Node implements ClusterControl {
       ...{ ...parts, self: this.#self, forward, reboot: deps.reboot, loops: () => this.#watches.loops },
     });
     this.drbd = createNodeDrbd({
-      known: () => this.#local.groundwork.known('drbd'),
-      ask: (...question) => this.#rpc.ask(...question),
+      groundwork: this.#local.groundwork,
+      rpc: () => this.#rpc,
       ...{ ...parts, node: deps, forward, quorum: () => this.#quorum, watches: () => this.#watches },
       ...{ changeWithin: this.#changes.next, fenceTimes: this.#fenceTimes },
     });
@@ -244,7 +244,7 @@ export class Node implements ClusterControl {
     const { catalog, dmiFolder, runFolder, events } = deps;
     this.#watches = createWatches({
       ...{ ...parts, self: self.id, boot: incarnation.boot, rpc: () => this.#rpc },
-      unready: () => this.#local.groundwork.unready(),
+      copies: this.drbd.copies,
       ...{ catalog, dmiFolder, runFolder, events, ports: { ...ports, log } },
       redact: this.#configManager.redact,
       ownWarnings: () => [...this.#warnings.values(), ...this.#configManager.warnings()],

@@ -12,6 +12,14 @@ export type Millis = number;
 
 export type Cancel = () => void;
 
+export type {
+  Drbd,
+  DrbdConnection,
+  DrbdFailure,
+  DrbdProblem,
+  DrbdResource,
+  DrbdResync,
+} from './drbd-port.ts';
 export { LED_BY_OTHERS, type LockManager, type LockspaceEvent } from './lock-port.ts';
 
 export interface Clock {
@@ -300,57 +308,6 @@ export type PostOutcome =
   | { readonly kind: 'answered'; readonly status: number }
   /** Reason in one line; never holds the URL. */
   | { readonly kind: 'failed'; readonly reason: string };
-/** DRBD on this host. No call rejects, and all but `promote` end within seconds, also when the kernel does not answer. */
-export interface Drbd {
-  /** All resources that the kernel knows; or why they can't be told, in words (no DRBD here, no answer ...). */
-  look(): Promise<readonly DrbdResource[] | DrbdProblem>;
-  /** Lets the I/O that waits for a fence go on; resolves with the reason when that failed. */
-  resumeIo(resource: string): Promise<string | undefined>;
-  /** Makes this node Primary, or why not. Without its peer, DRBD asks the fence-peer handler first, for up to minutes. */
-  promote(resource: string, timeout: Millis): Promise<string | undefined>;
-  /** Makes this node Secondary, or why not. */
-  demote(resource: string): Promise<string | undefined>;
-  /** Names of the hosts that have the resource, as DRBD's configuration calls them; empty when they can't be told. */
-  hosts(resource: string): Promise<readonly string[]>;
-}
-
-export interface DrbdProblem {
-  readonly problem: string;
-  /** This host has no tools for DRBD, so nothing of it can be in use. */
-  readonly missing?: true;
-  /** There was no answer in time. */
-  readonly silent?: true;
-}
-
-/** A resource as `drbdsetup status` shows it. States are DRBD's own words (`UpToDate`, `Connected` ...). */
-export interface DrbdResource {
-  readonly name: string;
-  readonly role: string;
-  /** Why its I/O is frozen: `fencing`, `no-data`, `quorum`, `user`; empty when it is not. */
-  readonly suspended: readonly string[];
-  /** State of this node's disk, one for each volume. */
-  readonly disks: readonly string[];
-  readonly connections: readonly DrbdConnection[];
-}
-
-export interface DrbdConnection {
-  /** The peer's host name with DRBD 9, always `peer` with DRBD 8.4. */
-  readonly name: string;
-  /** DRBD's own number for the peer, which has nothing to do with cluster.xml; undefined when it was not told. */
-  readonly peerId: number | undefined;
-  readonly state: string;
-  readonly peerRole: string;
-  readonly peerDisks: readonly string[];
-  /** Volumes that are not in step with the peer's; absent when all are. */
-  readonly resyncs?: readonly DrbdResync[];
-}
-
-export interface DrbdResync {
-  /** DRBD's word: `SyncTarget`, `SyncSource`, `PausedSyncT`, `VerifyS` ... */
-  readonly state: string;
-  /** Percent; undefined when DRBD did not say. */
-  readonly done: number | undefined;
-}
 
 /** All ports of one host, to be handed out piecemeal: a module takes only those it needs. */
 export interface Host {

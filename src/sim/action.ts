@@ -139,6 +139,8 @@ export type Action =
   | { readonly kind: 'use-data'; readonly node: At; readonly resource: string }
   /** The kernel of a node; see LockWorld.install. */
   | { readonly kind: 'kernel'; readonly node: At; readonly version: KernelVersion }
+  /** An operator runs the commands that this node's status proposes for a DRBD split brain. */
+  | { readonly kind: 'resolve-split-brain'; readonly node: At }
   /** An operator mounts a cluster file system of which Picket knows nothing, or unmounts it. */
   | { readonly kind: 'mount' | 'unmount'; readonly node: At; readonly resource: string }
   /** An operator reads the status there, and follows one of the commands it proposes to the letter; see advice.ts. */

@@ -3,6 +3,7 @@ import { startOrder } from '#src/config/order.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';
 import { LEDGER } from './daemon-run.ts';
+import { resolveSplitBrains, useData } from './drbd-operator.ts';
 import { RESTART_MS, type SimHost } from './host.ts';
 import type { Intruders } from './intruders.ts';
 import { FAIR } from './network.ts';
@@ -114,7 +115,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
       world.locks[what.kind](what.node, what.resource, () => {});
       return true;
     case 'use-data':
-      return useData(world, what);
+      return useData(world, what.node, what.resource);
+    case 'resolve-split-brain':
+      return resolveSplitBrains(world, what.node);
     case 'follow-advice':
       return followAdvice(parts, what.node);
   }
@@ -227,17 +230,6 @@ function operator(parts: ActionParts, what: Of<'operator'>): boolean {
   if (verb === 'disable' && (state === 'failed' || state === 'error'))
     for (const { id } of world.hosts) world.services.cleanUp(service, id);
   return type(parts, what);
-}
-
-/** What the other copy had more is lost then, as the operator was told. */
-function useData(world: World, { node, resource }: Of<'use-data'>): boolean {
-  const { daemon, name } = world.host(node);
-  const device = world.drbd.devices.find((one) => one.name === resource);
-  if (daemon === undefined || device === undefined) return false;
-  const isOpen = world.drbd.side(device, node).disk === 'Consistent' && !device.connected;
-  device.excused ||= isOpen;
-  void daemon.drbd.useData({ resource, node: name, who: 'operator' });
-  return isOpen;
 }
 
 function confirmDown(parts: ActionParts, what: Of<'confirm-down'>): boolean {

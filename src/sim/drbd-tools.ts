@@ -1,5 +1,6 @@
 /** `drbdadm` and `drbdsetup` of a simulated host, in the words and with the exit codes of DRBD 8.4. */
-import type { Device, DrbdWorld } from './drbd.ts';
+import type { DrbdWorld } from './drbd.ts';
+import type { Device } from './drbd-device.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
 
@@ -24,7 +25,7 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice): Readon
         run.after(dice.between(10, 60), () => {
           if (device === undefined) run.exit(1, '', 'not defined in your config (for this host).');
           else
-            void admin(world, node, device, run.command.args).then((refusal) => {
+            void drbdadm(world, node, device, run.command.args).then((refusal) => {
               run.exit(refusal?.code ?? 0, '', refusal?.words);
               world.changed();
             });
@@ -57,7 +58,7 @@ interface Refusal {
 }
 
 /** Carries a command out; resolves with the refusal of the tools or the kernel, if any. */
-async function admin(
+export async function drbdadm(
   world: DrbdWorld,
   node: number,
   device: Device,
@@ -76,7 +77,18 @@ async function admin(
   switch (command) {
     case 'adjust':
       mine.up = true;
+      mine.standAlone = false;
       return allow(device.shared);
+    case 'disconnect':
+      world.disconnect(device, node);
+      return undefined;
+    case 'connect':
+      if (!mine.standAlone) return { code: 10, words: 'Failure: (102) Local address(port) already in use.' };
+      if (option === '--discard-my-data' && mine.role === 'Primary')
+        return { code: 10, words: 'Failure: (123) --discard-my-data not allowed when primary.' };
+      mine.standAlone = false;
+      mine.discardMine = option === '--discard-my-data';
+      return undefined;
     case 'net-options':
       return allow(option === '--allow-two-primaries=yes');
     case 'primary':
@@ -99,14 +111,22 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
   if (mine.role === 'Primary') return undefined;
   const wasConnected = device.connected;
   const isAlone = !wasConnected || !world.ping(device);
-  if (!mine.up || mine.disk === 'Inconsistent' || (!isAlone && mine.disk !== 'UpToDate'))
+  if (
+    !mine.up ||
+    mine.disk === 'Inconsistent' ||
+    mine.disk === 'Outdated' ||
+    (!isAlone && mine.disk !== 'UpToDate')
+  )
     return refused('(-2) Need access to UpToDate data');
   if (!isAlone && peer.role === 'Primary' && !(mine.twoPrimaries && peer.twoPrimaries))
     return refused('(-1) Multiple primaries not allowed by config');
   // A peer whose copy is outdated already does not matter.
-  if (isAlone && !mine.wentOn) {
+  if (isAlone && !mine.peerOutdated) {
     const isOff = await world.ask(device, node);
-    if (isOff) mine.wentOn = true;
+    if (isOff) {
+      mine.peerOutdated = true;
+      mine.disk = 'UpToDate';
+    }
     // A loss that this very attempt has found fails it, whatever the handler said.
     if (!isOff || wasConnected) return refused('(-7) Refusing to be Primary while peer is not outdated');
   }
@@ -129,7 +149,7 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   if (!mine.up) return [];
   const suspended = mine.frozen ? ' suspended:fencing' : '';
   const head = `${device.name} role:${mine.role}${suspended}\n  disk:${mine.disk}\n`;
-  if (device.standAlone) return [head];
+  if (mine.standAlone) return [head];
   if (!device.connected) return [`${head}  peer connection:Connecting\n`];
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
   const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;

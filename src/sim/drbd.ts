@@ -5,55 +5,19 @@
  */
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
+import {
+  applyChoice,
+  type Device,
+  type DeviceUse,
+  detach,
+  isSplit,
+  newDevice,
+  type Side,
+  syncTarget,
+} from './drbd-device.ts';
 import type { SimHost } from './host.ts';
 import type { Accuse } from './invariants.ts';
 import type { Dice } from './random.ts';
-
-export type Disk = 'UpToDate' | 'Consistent' | 'Inconsistent';
-
-/** One host's copy of a device. */
-export interface Side {
-  up: boolean;
-  role: 'Primary' | 'Secondary';
-  disk: Disk;
-  frozen: boolean;
-  /** Whether two Primaries are allowed, as this side has it. */
-  twoPrimaries: boolean;
-  /** Acknowledged writes that this copy has. */
-  data: number;
-  /** It went on without its peer since they were connected last. */
-  wentOn: boolean;
-  /** It has not been down since they were connected last, so it takes itself for up to date. */
-  stayedUp: boolean;
-}
-
-/** What cluster.xml makes of a device. */
-export interface DeviceUse {
-  /** Services that write it: that of its guest, or the instances of a shared one. */
-  readonly services: readonly string[];
-  /** Whether its configuration lets both hosts be Primary for good. */
-  readonly shared: boolean;
-}
-
-export interface Device extends DeviceUse {
-  readonly name: string;
-  readonly sides: readonly [Side, Side];
-  connected: boolean;
-  /** One of its hosts has booted: that connection is over, though the other has not noticed yet. */
-  broken: boolean;
-  /** Counts connections: what a handler says is about the one that was lost. */
-  era: number;
-  /** Writes that were acknowledged to the guest. */
-  written: number;
-  /** Percent of a resync in progress. */
-  resync: number | undefined;
-  /** One went on because a fence device lied: what comes of that is excused until both are connected, and the device lies no more. */
-  excused: boolean;
-  /** Both copies went on alone, so the connection was given up. */
-  standAlone: boolean;
-  /** When the cable or the peer was lost, or came back, without DRBD having noticed; undefined when nothing changed. */
-  noticesAt: Millis | undefined;
-}
 
 export interface DrbdParts {
   readonly timeline: Timeline;
@@ -77,12 +41,14 @@ export interface DrbdWorld {
   ping(device: Device): boolean;
   /** Whether a guest that executes on the node uses the device. */
   isUsed(device: Device, node: number): boolean;
-  /** The node goes on without its peer, whose copy is outdated from now on. */
+  /** The node continues without its peer, and starts a new data generation. */
   goOn(device: Device, node: number): void;
   /** The same, as it was told that its peer is off: that is checked. */
   resume(device: Device, node: number): void;
   /** The node takes its side down, and tells a peer that it reaches. */
   down(device: Device, node: number): void;
+  /** The node drops its connection and does not retry. */
+  disconnect(device: Device, node: number): void;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
   /** Somebody makes the service's disks Secondary there, by hand. */
@@ -111,19 +77,7 @@ const ASK_AGAIN_MS: Millis = 250;
 export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, DeviceUse>): DrbdWorld {
   const { timeline, dice } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
-  const all: readonly Device[] = [...devices].map(([name, use]) => ({
-    name,
-    ...use,
-    sides: [newSide(), newSide()] as const,
-    connected: false,
-    broken: false,
-    standAlone: false,
-    resync: undefined,
-    noticesAt: undefined,
-    era: 0,
-    written: 0,
-    excused: false,
-  }));
+  const all = [...devices].map(([name, use]) => newDevice(name, use));
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
   const writer = ({ services }: Device, node: number): string | undefined =>
@@ -187,70 +141,85 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     host(node).disk.extend(`/run/picket/drbd-call-${resource}.json`, note, false);
   }
 
-  /** Goes on without its peer, which is outdated from now on. */
   function goOn(device: Device, one: Side): void {
     device.excused ||= parts.excused();
     one.frozen = false;
-    one.wentOn = true;
-    one.disk = 'UpToDate';
+    one.diverged = true;
+    applyChoice(device, one);
   }
 
-  function lose(device: Device): void {
+  function unlink(device: Device): void {
     device.connected = false;
     device.broken = false;
     device.resync = undefined;
+  }
+
+  function lose(device: Device): void {
+    unlink(device);
     for (const node of [1, 2]) {
       const one = side(device, node);
       if (!one.up || one.role !== 'Primary') continue;
+      // The peer was still being resynced, so it cannot take over and DRBD does not call the handler.
+      if (one.peerOutdated) {
+        goOn(device, one);
+        continue;
+      }
       one.frozen = true;
       void ask(device, node).then((isOff) => {
-        if (isOff && one.frozen) goOn(device, one);
+        if (isOff && one.frozen) {
+          one.peerOutdated = true;
+          goOn(device, one);
+        }
         changed();
       });
     }
   }
 
+  /** A graceful disconnect. If one side is Primary, the other side becomes Outdated, and both record that. */
+  function part(device: Device, node: number): void {
+    const [mine, peer] = [side(device, node), side(device, 3 - node)];
+    if (!device.connected || device.broken || !peer.up || !parts.reaches()) return;
+    unlink(device);
+    const [primary, other] = mine.role === 'Primary' ? [mine, peer] : [peer, mine];
+    if (primary.role !== 'Primary' || primary.disk !== 'UpToDate') return;
+    if (other.disk === 'UpToDate') other.disk = 'Outdated';
+    primary.peerOutdated = true;
+    goOn(device, primary);
+  }
+
   function vanish(device: Device, one: Side): void {
-    const disk = one.disk === 'Inconsistent' ? 'Inconsistent' : one.wentOn ? 'UpToDate' : 'Consistent';
     device.broken = device.connected;
-    Object.assign(one, {
-      up: false,
-      stayedUp: false,
-      role: 'Secondary',
-      frozen: false,
-      twoPrimaries: false,
-      disk,
-    });
+    detach(one);
   }
 
   function meet(device: Device): void {
-    const [one, other] = device.sides;
+    const { name, sides } = device;
+    if (isSplit(device) && !device.excused && !device.decided)
+      parts.report('S6', `both copies of ${name} went on alone: the writes of one are lost`);
+    const target = syncTarget(device);
     device.era += 1;
-    if (one.wentOn && other.wentOn) {
-      if (!device.excused) {
-        device.standAlone = true;
-        parts.report('S6', `both copies of ${device.name} went on alone: the writes of one are lost`);
-        return;
-      }
-      // A person decides for the copy with more.
-      const lost = one.data < other.data ? one : other;
-      lost.wentOn = false;
-      device.written = Math.max(one.data, other.data);
+    for (const each of sides) each.discardMine = false;
+    if (target === 'refused') {
+      for (const each of sides) each.standAlone = true;
+      return;
     }
-    const wasExcused = device.excused;
-    device.excused = parts.excused();
-    device.connected = true;
-    const behind = one.wentOn ? other : other.wentOn ? one : undefined;
-    for (const each of device.sides) {
-      each.frozen = false;
-      each.wentOn = false;
-      each.stayedUp = true;
-      each.disk = each === behind || each.disk === 'Inconsistent' ? 'Inconsistent' : 'UpToDate';
-    }
+    const kept = Math.max(...sides.map((each) => (each === target ? 0 : each.data)));
     // Two guests have written, so what one of them wrote last is gone.
-    if (wasExcused)
-      device.written = Math.max(...device.sides.map(({ disk, data }) => (disk === 'UpToDate' ? data : 0)));
-    if (device.sides.some(({ disk }) => disk === 'Inconsistent')) device.resync = 0;
+    if (device.excused) device.written = kept;
+    else if (kept < device.written && !parts.excused())
+      parts.report('S6', `the current data of ${name} is overwritten with an old copy`);
+    device.excused = parts.excused();
+    device.decided = false;
+    device.connected = true;
+    for (const each of sides) {
+      each.frozen = false;
+      each.diverged = false;
+      each.chosen = false;
+      each.stayedUp = true;
+      each.peerOutdated = target !== undefined && each !== target;
+      each.disk = each === target ? 'Inconsistent' : 'UpToDate';
+    }
+    if (target !== undefined) device.resync = 0;
   }
 
   function sync(device: Device): void {
@@ -260,6 +229,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     device.resync = undefined;
     for (const each of device.sides) {
       each.disk = 'UpToDate';
+      each.peerOutdated = false;
       each.data = device.written;
     }
     changed();
@@ -288,7 +258,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     for (const device of all) {
       const reaches = isLinked && !device.broken && device.sides.every(({ up }) => up);
       write(device, reaches);
-      if (device.standAlone || reaches === device.connected) {
+      const isGivenUp = !device.connected && device.sides.some(({ standAlone }) => standAlone);
+      if (isGivenUp || reaches === device.connected) {
         device.noticesAt = undefined;
         if (device.connected) sync(device);
         continue;
@@ -323,12 +294,14 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       goOn(device, side(device, node));
     },
     down(device, node) {
-      const peer = side(device, 3 - node);
-      const isTold = device.connected && !device.broken && peer.up && parts.reaches();
+      side(device, node).role = 'Secondary';
+      part(device, node);
       vanish(device, side(device, node));
-      if (!isTold) return;
-      Object.assign(device, { connected: false, broken: false, resync: undefined });
-      if (peer.role === 'Primary' && peer.disk === 'UpToDate') goOn(device, peer);
+    },
+    disconnect(device, node) {
+      part(device, node);
+      if (device.connected) lose(device);
+      side(device, node).standAlone = true;
     },
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
@@ -358,18 +331,5 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       }
       return undefined;
     },
-  };
-}
-
-function newSide(): Side {
-  return {
-    up: false,
-    role: 'Secondary',
-    disk: 'Consistent',
-    frozen: false,
-    twoPrimaries: false,
-    data: 0,
-    wentOn: false,
-    stayedUp: false,
   };
 }

@@ -1,13 +1,14 @@
 /**
  * The end of a run, and L1: everything is repaired, and within a bounded time all nodes must be in one view and every
  * enabled service that has an eligible node must run exactly once, without an operator. Services that need one (S7) are
- * cleaned up by one afterwards.
+ * cleaned up by one afterwards. An operator also resolves each DRBD split brain that status reports.
  */
 import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
 import type { ServiceStatus } from '#src/cluster/api/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { resolveSplitBrains } from './drbd-operator.ts';
 import { MOST_BOOT_MS } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
@@ -122,7 +123,10 @@ async function waitFor(
   world: World,
   longest: Millis,
   look: () => string | undefined,
-  meanwhile: () => void = () => liftDirectives(world),
+  meanwhile: () => void = () => {
+    liftDirectives(world);
+    resolveSplitBrains(world, 1);
+  },
 ): Promise<string | undefined> {
   const end = world.now + longest;
   for (;;) {

@@ -51,6 +51,7 @@ describe('random stories', () => {
       fence: true,
       'confirm-down': true,
       'use-data': true,
+      'resolve-split-brain': true,
       standby: true,
       restrict: true,
       reboot: true,
@@ -63,7 +64,7 @@ describe('random stories', () => {
   test('tell of a few minutes in the order of time, dense with faults', () => {
     for (const { plan, length } of MANY) {
       expect(length).toBeGreaterThanOrEqual(200_000);
-      expect(length).toBeLessThanOrEqual(320_000);
+      expect(length).toBeLessThanOrEqual(580_000);
       expect(plan).toEqual(plan.toSorted((a, b) => a.at - b.at));
       expect(plan.length).toBeGreaterThan(10);
     }

@@ -99,6 +99,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'confirm-down': one('confirm-down', { node: NODE, target: NODE }),
   mount: one('mount', { node: NODE, resource: fc.constantFrom('r0', 'images') }),
   unmount: one('unmount', { node: NODE, resource: fc.constantFrom('r0', 'images') }),
+  'resolve-split-brain': one('resolve-split-brain', { node: NODE }),
   'use-data': one('use-data', { node: NODE, resource: fc.constantFrom('r0', 'web') }),
 };
 

@@ -1,7 +1,37 @@
 /** Sabotages of services on DRBD: of whose data counts, and of who may write it. */
 import type { Sabotage } from './sabotage.ts';
 
+const TRUST_AFTER_BOOT = {
+  file: 'cluster/drbd/copy-rules.ts',
+  find: 'if (isVerified(copies)) return undefined;',
+  replace: 'if (copies.boot !== undefined) return undefined;',
+};
+
 export const DISKS: readonly Sabotage[] = [
+  {
+    name: 'discarded-copy-is-used',
+    what: 'A service starts on a copy although an operator has chosen the other one.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/drbd/copy-rules.ts',
+        find: 'if (rival !== undefined) {',
+        replace: 'if (rival !== undefined && peers.length === 0) {',
+      },
+    ],
+    seeds: 40,
+    nodes: 2,
+    scenario: 'discarded-copy-returns',
+  },
+  {
+    name: 'copy-is-trusted-after-boot',
+    what: 'A node that boots alone uses a copy that DRBD calls UpToDate, without having seen the record of its peer.',
+    rules: ['S6'],
+    patches: [TRUST_AFTER_BOOT],
+    seeds: 40,
+    nodes: 2,
+    scenario: 'discarded-copy-returns-alone',
+  },
   {
     name: 'old-disk-counts',
     what: 'A node that booted alone takes its copy for the last one.',
@@ -17,6 +47,7 @@ export const DISKS: readonly Sabotage[] = [
         find: 'if (!hasAllData(drbd) && !(facts.chosen && mayCount(drbd))) {',
         replace: 'if (!mayCount(drbd)) {',
       },
+      TRUST_AFTER_BOOT,
     ],
     seeds: 40,
     nodes: 2,

@@ -3,7 +3,7 @@
  * with the command that helps. Pure.
  */
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
-import type { MigrationProgress, Unready } from '../agent.ts';
+import type { MigrationProgress, ReplicaState, Unready } from '../agent.ts';
 
 /** Progress of a resync, as watch.ts has followed it. */
 export interface ResyncPace {
@@ -62,6 +62,34 @@ export function unready(resource: DrbdResource, node: string): Unready {
   return {
     leave: `DRBD ${name} is up to date only here; ${resyncText(resource) ?? 'its peer lacks data'}`,
   };
+}
+
+/** Undefined while a volume has no disk, or is still attaching. */
+export function replicaState({
+  role,
+  suspended,
+  disks,
+  connections,
+}: DrbdResource): ReplicaState | undefined {
+  if (!isAttached(disks)) return undefined;
+  const upToDate = disks.every((disk) => disk === 'UpToDate');
+  const connected = connections.filter(({ state }) => state === 'Connected');
+  // DRBD 8.4 does not list a StandAlone connection.
+  const peers = Math.max(1, connections.length);
+  return {
+    upToDate,
+    inconsistent: disks.every((disk) => disk === 'Inconsistent'),
+    writable: role === 'Primary' && suspended.length === 0,
+    connected: connected.length === peers,
+    synchronized: upToDate && connected.some(({ peerDisks }) => isAttached(peerDisks)),
+    peers,
+  };
+}
+
+const ATTACHED: ReadonlySet<string> = new Set(['Inconsistent', 'Outdated', 'Consistent', 'UpToDate']);
+
+function isAttached(disks: readonly string[]): boolean {
+  return disks.length > 0 && disks.every((disk) => ATTACHED.has(disk));
 }
 
 /** What is wrong with a resource that is in use here, in one line, and how far its resync is; undefined when nothing is. */

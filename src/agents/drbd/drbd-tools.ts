@@ -6,6 +6,7 @@ import type {
   CommandOutcome,
   Commands,
   Drbd,
+  DrbdFailure,
   DrbdProblem,
   DrbdResource,
   Millis,
@@ -22,15 +23,19 @@ const ADJUST_LIMIT: Millis = 60_000;
 const LONGEST_WORDS = 300;
 /** What the tools say where the kernel's module is not loaded: there is no resource. */
 const NO_MODULE = /connect to 'drbd' generic netlink family/;
+const REFUSED = /State change failed: \((-\d+)\)/;
+const NOT_DEFINED = /not defined in your config/;
+/** drbdadm has its own timeout for the drbdsetup that it runs, and leaves that process behind. */
+const GAVE_UP = /did not terminate within/;
 
 /** What an agent does to a resource. Each resolves with the reason when it failed, as resumeIo does. */
 export interface DrbdTools extends Drbd {
   /** Brings the resource up as its configuration says: attached, connected, and with the options written there. */
-  adjust(resource: string): Promise<string | undefined>;
+  adjust(resource: string): Promise<DrbdFailure | undefined>;
   /** Disconnects and detaches the resource. A peer that is Primary goes on without asking its handler. */
-  down(resource: string): Promise<string | undefined>;
+  down(resource: string): Promise<DrbdFailure | undefined>;
   /** Whether both nodes may be Primary, until the next `adjust`. A connected peer takes the option over. */
-  allowTwoPrimaries(resource: string, allowed: boolean): Promise<string | undefined>;
+  allowTwoPrimaries(resource: string, allowed: boolean): Promise<DrbdFailure | undefined>;
   /** Whether DRBD asks its fence-peer handler about a peer that is missing; undefined when that can't be told. */
   asksHandler(resource: string): Promise<boolean | undefined>;
   /** Numbers of the resource's devices: 0 for /dev/drbd0. Empty when they can't be told. */
@@ -66,10 +71,10 @@ export function createDrbd(
     args: readonly string[],
     timeout = ACT_LIMIT,
     file = 'drbdadm',
-  ): Promise<string | undefined> {
+  ): Promise<DrbdFailure | undefined> {
     const command = { file, args, env, timeout };
     const outcome = await commands.run(command, cancel);
-    return outcome.kind === 'exited' && outcome.code === 0 ? undefined : whyNot(command, outcome);
+    return outcome.kind === 'exited' && outcome.code === 0 ? undefined : failureOf(command, outcome);
   }
 
   /** What the command prints; undefined when it failed. */
@@ -120,6 +125,17 @@ function words({ file, args }: Command): string {
 /** DRBD quotes from a file that it can't read, which may hold a `shared-secret`. */
 function wordsOf(said: string): string {
   return shortened(oneLine(createRedactor().redact(said)).trim(), LONGEST_WORDS);
+}
+
+function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
+  const reason = whyNot(command, outcome);
+  if (outcome.kind === 'not-started') return { reason };
+  if (outcome.kind !== 'exited') return { reason, unfinished: true };
+  const output = `${outcome.stderr}\n${outcome.stdout}`;
+  const refusal = REFUSED.exec(output)?.[1];
+  if (refusal !== undefined) return { reason, refusal: Number(refusal) };
+  if (NOT_DEFINED.test(output)) return { reason, notDefined: true };
+  return GAVE_UP.test(output) ? { reason, unfinished: true } : { reason };
 }
 
 function whyNot(command: Command, outcome: CommandOutcome): string {

@@ -7,7 +7,7 @@ import { pause } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unready } from '../agent.ts';
 import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
-import { faultOf, unready } from './condition.ts';
+import { faultOf, replicaState, unready } from './condition.ts';
 import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
@@ -76,17 +76,20 @@ export function createDrbdAgent(): Agent {
   async function restore(operation: Operation): Promise<OperationResult> {
     const name = resourceOf(operation);
     const tools = toolsFor(operation);
-    const reason = await tools.adjust(name);
+    const failure = await tools.adjust(name);
     // Of three hosts, mostly two have the resource.
-    return reason === undefined || NOT_HERE.test(reason)
+    return failure === undefined || failure.notDefined === true
       ? { ok: true }
-      : { ok: false, reason, timedOut: false };
+      : { ok: false, reason: failure.reason, timedOut: false };
   }
 
   async function look(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
     const found = await watching(operation).look(name);
-    if (found !== undefined && !('problem' in found)) return unready(found, operation.nodeName);
+    if (found !== undefined && !('problem' in found)) {
+      const replica = replicaState(found);
+      return { ...unready(found, operation.nodeName), ...(replica && { replica }) };
+    }
     const why =
       found === undefined ? `DRBD ${name} is not up here: drbdadm adjust ${name} says why` : found.problem;
     return { start: why, move: why, down: found === undefined || found.missing === true };
@@ -113,5 +116,4 @@ export function createDrbdAgent(): Agent {
   };
 }
 
-const NOT_HERE = /not defined in your config/;
 const NEVER = new AbortController().signal;

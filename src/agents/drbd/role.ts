@@ -21,9 +21,9 @@ const REFUSED_MS: Millis = 2_000;
 const SETTLED_MS: Millis = 2_000;
 
 /** The configuration allows one Primary. */
-const ONE_ALLOWED = /\(-1\)/;
+const ONE_ALLOWED = -1;
 /** DRBD has just found its peer dead, had it fenced, and refuses this once. */
-const NOW_OUTDATED = /\(-7\)/;
+const NOW_OUTDATED = -7;
 
 interface Against {
   readonly kind: 'wait' | 'refused' | 'no';
@@ -60,7 +60,7 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
     const found = await (look === undefined ? lookAt(tools, name) : look(name));
     if (found !== undefined && 'problem' in found) return { kind: 'wait', why: found.problem };
     if (found === undefined) {
-      const why = await tools.adjust(name);
+      const why = (await tools.adjust(name))?.reason;
       return { kind: why === undefined ? 'wait' : 'no', why: why ?? `DRBD ${name} has just been brought up` };
     }
     if (found.role === 'Primary') {
@@ -80,16 +80,16 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
     if (verdict.kind === 'contested' && !isOff) {
       // Two Primaries may still be allowed from a migration that was cut short.
       const open = await tools.allowTwoPrimaries(name, false);
-      if (open !== undefined) return { kind: 'wait', why: open };
+      if (open !== undefined) return { kind: 'wait', why: open.reason };
     }
-    let why = await tools.promote(name, left());
-    if (why !== undefined && NOW_OUTDATED.test(why)) why = await tools.promote(name, left());
-    if (why !== undefined && isShared(operation) && ONE_ALLOWED.test(why))
+    let failure = await tools.promote(name, left());
+    if (failure?.refusal === NOW_OUTDATED) failure = await tools.promote(name, left());
+    if (failure?.refusal === ONE_ALLOWED && isShared(operation))
       return {
         kind: 'no',
         why: `DRBD ${name} allows one Primary only: write net { allow-two-primaries yes; } into the resource, then drbdadm adjust ${name}`,
       };
-    return why === undefined ? undefined : { kind: 'refused', why };
+    return failure === undefined ? undefined : { kind: 'refused', why: failure.reason };
   }
 
   for (;;) {
@@ -110,7 +110,8 @@ export async function share(operation: Operation): Promise<OperationResult> {
   const found = await lookAt(tools, name);
   const against = found !== undefined && 'problem' in found ? found.problem : whyNotShared(name, found);
   const why =
-    against ?? (await tools.allowTwoPrimaries(name, true)) ?? (await tools.promote(name, operation.timeout));
+    against ??
+    ((await tools.allowTwoPrimaries(name, true)) ?? (await tools.promote(name, operation.timeout)))?.reason;
   return why === undefined ? { ok: true } : { ok: false, reason: why, timedOut: false };
 }
 
@@ -122,15 +123,19 @@ export async function demote(operation: Operation): Promise<OperationResult> {
   const began = clock.now();
   const patience = Math.min(HELD_MS, operation.timeout / 2);
   for (;;) {
-    const why = await tools.demote(name);
-    if (why !== undefined && (await isUnused(tools, name))) return { ok: true };
-    if (why === undefined) {
+    const failure = await tools.demote(name);
+    // A demotion that hangs may be queued behind a promotion that waits for the handler: Secondary proves nothing then.
+    if (failure === undefined || (failure.unfinished !== true && (await isUnused(tools, name)))) {
       // A guest may have migrated: from now on one Primary is enough. What fails here, the next `adjust` puts right.
       if (!isShared(operation)) await tools.allowTwoPrimaries(name, false);
       return { ok: true };
     }
     if (clock.now() - began >= patience || operation.cancel.aborted)
-      return { ok: false, reason: `${why}${await holders(operation, tools, name)}`, timedOut: false };
+      return {
+        ok: false,
+        reason: `${failure.reason}${await holders(operation, tools, name)}`,
+        timedOut: false,
+      };
     await pause(clock, TRY_AGAIN_MS, operation.cancel);
   }
 }
@@ -142,7 +147,7 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
   const { clock } = operation.ports;
   const began = clock.now();
   for (;;) {
-    const why = await tools.down(name);
+    const why = (await tools.down(name))?.reason;
     const found = await lookAt(tools, name);
     if (found === undefined || ('problem' in found && found.missing === true)) return { ok: true };
     if (clock.now() - began >= HELD_MS)

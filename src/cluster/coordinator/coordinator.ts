@@ -20,6 +20,7 @@ import { createClusterReadiness } from '#src/cluster/health/cluster-readiness.ts
 import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { createDirectives, type Directives } from '#src/cluster/ledger/directives.ts';
+import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
@@ -370,6 +371,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       else if (key === devicesKey(node)) store(key, readDevices(text));
       else if (key === watchdogKey(node)) store(key, publishedTerms(text));
       else if (key === readinessKey(node)) readiness.told(node, text);
+      else if (key === drbdKey(node)) store(key, readCopyRecords(text));
       else if (key === warningsKey(node)) store(key, readWarnings(text));
       else return false;
       return true;

@@ -7,6 +7,7 @@
  * | answered | it was told "fenced" or "connected"           | thawed -> over; still-frozen -> frozen; asked -> held |
  * | frozen   | it was told no, or did not pass the answer on | asked -> held; settle -> resuming; thawed -> over     |
  * | resuming | the peer is off: drbdadm resume-io runs       | done -> answered; failed -> pausing; give-up -> stuck |
+ * |          |                                               | asked -> held                                         |
  * | pausing  | it failed, and is tried again soon            | again -> frozen; thawed -> over; asked -> held        |
  * | stuck    | it failed too often: a person has to do it    | asked -> held; thawed -> over                         |
  * | over     | nothing is frozen any more                    |                                                       |
@@ -28,7 +29,7 @@ const TABLE: Readonly<Record<DrbdCallState, Readonly<Partial<Record<DrbdCallEven
   held: { settle: 'answered', refuse: 'frozen', impatient: 'frozen' },
   answered: { thawed: 'over', 'still-frozen': 'frozen', asked: 'held' },
   frozen: { asked: 'held', settle: 'resuming', thawed: 'over' },
-  resuming: { done: 'answered', failed: 'pausing', 'give-up': 'stuck' },
+  resuming: { done: 'answered', failed: 'pausing', 'give-up': 'stuck', asked: 'held' },
   pausing: { again: 'frozen', thawed: 'over', asked: 'held' },
   stuck: { asked: 'held', thawed: 'over' },
   over: {},

@@ -1,7 +1,7 @@
 /** Call of DRBD's fence-peer handler, as the controller keeps it: its state, waiting handlers, and status texts. */
 
 import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/cluster/api/commands.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait, Warning } from '#src/cluster/api/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
@@ -152,11 +152,10 @@ function listed(resources: readonly string[]): string {
   return resources.length <= most ? shown : `${shown} and ${resources.length - most} more`;
 }
 
-export function warningsOfCall(call: DrbdCall): readonly string[] {
+export function warningsOfCall(call: DrbdCall): readonly Warning[] {
   if (call.state !== 'stuck') return [];
   const { resource } = call.note;
   const why = call.decision?.why ?? '';
-  return [
-    `DRBD ${resource} is still frozen though ${why}: ${call.resumeProblem}; mend that and run: drbdadm resume-io ${resource}`,
-  ];
+  const text = `DRBD ${resource} is still frozen though ${why}: ${call.resumeProblem}; mend that and run: drbdadm resume-io ${resource}`;
+  return [{ text, steps: [] }];
 }

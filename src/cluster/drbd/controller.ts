@@ -14,17 +14,14 @@ import type {
   DrbdUseDataCommand,
 } from '#src/cluster/api/commands.ts';
 import type { EventFields } from '#src/cluster/api/event-log.ts';
-import { USE_DATA_QUESTION } from '#src/cluster/api/member-questions.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait, Warning } from '#src/cluster/api/status.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { findNode } from '#src/config/node-names.ts';
 import type { Clock, Drbd, DrbdResource, Files, Log, Millis } from '#src/host/ports.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { ledgerInForce } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import { heardAs } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
-import type { NodeId, NodeRecord } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import type { KnownGround } from '#src/resources/node/local-types.ts';
 import {
   answer,
@@ -39,16 +36,24 @@ import {
 import { type DrbdCallEvent, nextDrbdState } from './call-machine.ts';
 import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
 import type { DrbdClaim } from './claims.ts';
+import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
 import { type DrbdDecision, decideDrbd, hasAllData, isFrozen } from './decision.ts';
 import { drbdFacts, drbdProof, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdSight } from './kernel-status.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
+import { type OffNowDeps, whyOff } from './off-now.ts';
 import { connectionTo, findDrbdPeer } from './peer.ts';
-import { createProvenOff, type ProvenOff } from './proven-off.ts';
+import { createProvenOff } from './proven-off.ts';
+import { whyNotResume } from './resume.ts';
+import type { StartGuard } from './start-guard.ts';
 import { createUseData } from './use-data.ts';
+import { routeUseData } from './use-data-routing.ts';
 
-export interface DrbdControllerDeps extends Omit<DrbdClaimingDeps, 'self' | 'began'> {
+export interface DrbdControllerDeps
+  extends Omit<DrbdClaimingDeps, 'self' | 'began'>,
+    OffNowDeps,
+    Pick<CopyTrackerDeps, 'boot' | 'tell' | 'unready'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: () => ClusterConfig;
   readonly membership: () => Membership;
@@ -62,10 +67,6 @@ export interface DrbdControllerDeps extends Omit<DrbdClaimingDeps, 'self' | 'beg
   readonly inSyncPath: string | undefined;
   /** Called when something may be wrong with the node: its fence devices are checked while there is time. */
   readonly suspect: (node: NodeId) => void;
-  /** Proof that the node's power is off; undefined when it is not, or can't be told. */
-  readonly powerOff: (node: NodeConfig, cancel: AbortSignal) => Promise<string | undefined>;
-  /** Whether a fence device reads that the node has power. */
-  readonly hasPower: (node: NodeConfig) => Promise<boolean>;
   /** Resolves at the next change of the ledger, or after so long. */
   readonly nextChange: (longest: Millis) => Promise<void>;
   readonly fenceTimes: FenceTimes;
@@ -76,16 +77,16 @@ export interface DrbdControllerDeps extends Omit<DrbdClaimingDeps, 'self' | 'beg
   readonly emit: (event: EventFields) => void;
 }
 
-export interface DrbdController extends DrbdControl {
+export interface DrbdController extends DrbdControl, StartGuard {
   /** Takes up the calls that an earlier daemon, or handlers without a daemon, left. */
   start(): Promise<void>;
-  readonly provenOff: ProvenOff;
+  readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** Carries out an operator's decision that another member has passed on. */
   decided(command: unknown): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
   waits(): readonly Wait[];
-  warnings(): readonly string[];
+  warnings(): readonly Warning[];
   stop(): void;
 }
 
@@ -98,8 +99,6 @@ const THAW_MS: Millis = 10_000;
 const ASKED_AGAIN_MS: Millis = 5_000;
 /** How long a handler is held that was called for a promotion: the start tries again. */
 const PROMOTION_PATIENCE_MS: Millis = 8_000;
-/** Longest wait for another node that is told to use its data. */
-const USE_DATA_MS: Millis = 120_000;
 const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
@@ -116,7 +115,13 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     ...{ files: deps.files, path: deps.inSyncPath, clock, log: deps.log },
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
-  const choice = createUseData({ ...deps, whyOff, lastInSync: inSync.last });
+  const copies = createCopyTracker({ ...deps, known });
+  const choice = createUseData({
+    ...deps,
+    copies,
+    whyOff: (node) => whyOff(deps, node, ending.signal),
+    lastInSync: inSync.last,
+  });
   const factsDeps = {
     ...{ ...deps, told: notes.told, isChosen: choice.isChosen },
     fencedAt: deps.fenceTimes.of,
@@ -129,22 +134,6 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     const seen = known().find(({ name }) => name === resource)?.since;
     const { last } = membership().stallCheck;
     return last === undefined ? seen : Math.max(seen ?? 0, last);
-  }
-
-  /** What proves that the node is off now, in words; undefined when it may have power. */
-  async function whyOff(node: NodeConfig): Promise<string | undefined> {
-    if (heardAs(membership().peer(node.id)) !== undefined) return undefined;
-    const off = await deps.powerOff(node, ending.signal);
-    if (off !== undefined) return off;
-    // A record may be older than the node's last boot: it counts only where no device can tell.
-    const recorded = (): NodeRecord => nodeRecord(ledgerInForce(membership().agreement), node.id);
-    if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
-    // It may have come while its power was read, and even be gone again.
-    const { standing, why, byTime } = recorded();
-    // Time does not tell a dead host from one that has left with newer data.
-    return standing === 'fenced' && byTime !== true && heardAs(membership().peer(node.id)) === undefined
-      ? why
-      : undefined;
   }
 
   /**
@@ -219,7 +208,15 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (doubt !== undefined) return doubt;
     const isSeen = drbd !== undefined && !('problem' in drbd);
     if (isSeen) call.frozen = isFrozen(drbd);
+    // The connection came back and was lost again between two checks. No earlier proof applies to the new loss.
+    const reconnectedAt = known().find(({ name }) => name === call.note.resource)?.since ?? 0;
+    if (call.state !== 'held' && reconnectedAt > call.askedAt) {
+      call.askedAt = clock.now();
+      begin(call);
+    }
     call.decision = decide(call, drbd);
+    if (isSeen && call.state === 'frozen' && call.decision.kind === 'fenced')
+      call.decision = decideResume(call.decision, drbd);
     // Before a promotion the kernel asks four times until it gives up, and nothing interrupts that.
     const isUsed = isSeen && drbd.role === 'Primary';
     if (call.state === 'held' && !isUsed && clock.now() - call.askedAt > PROMOTION_PATIENCE_MS)
@@ -258,6 +255,16 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /** The handler's answer is about one peer, but `resume-io` continues without all of them. */
+  function decideResume(proven: DrbdDecision, drbd: DrbdResource): DrbdDecision {
+    const off = [...calls.values()]
+      .filter((call) => call.note.resource === drbd.name && decide(call, drbd).kind === 'fenced')
+      .map(({ note }) => connectionTo(drbd, note));
+    const why = whyNotResume(drbd, off);
+    if (why === undefined) return proven;
+    return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
   }
 
   async function act(call: DrbdCall, decision: DrbdDecision): Promise<void> {
@@ -305,7 +312,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
     if (!step(call, 'settle')) return;
     call.resumeTries += 1;
-    const problem = await deps.drbd?.resumeIo(call.note.resource);
+    const problem = (await deps.drbd?.resumeIo(call.note.resource))?.reason;
     sight.forget();
     call.answeredAt = clock.now();
     if (problem === undefined) {
@@ -399,28 +406,22 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       emit({ name: 'drbd.synced', node: deps.self.name, message, data: { resource, handler } });
       for (const call of calls.values()) if (call.note.resource === resource) call.poke();
     },
-    async useData(command) {
-      const node = findNode(config().nodes, command.node);
-      if (node?.id === deps.self.id) return choice.decide(command);
-      const member = membership().agreement.activeView?.members.find(({ id }) => id === node?.id);
-      if (member === undefined) {
-        const why = node === undefined ? 'is no node of cluster.xml' : 'is no member: it can not be asked';
-        return { code: 'FAIL', message: `${command.node} ${why}`, owner: null };
-      }
-      const answer = await deps.ask(member, USE_DATA_QUESTION, command, USE_DATA_MS);
-      return answer instanceof Error
-        ? { code: 'AGAIN', message: `${command.node} could not be asked: ${answer.message}`, owner: null }
-        : (answer as CommandResult);
-    },
+    useData: (command) => routeUseData(deps, choice, command),
     provenOff: createProvenOff({ ...deps, names: offFor }),
+    whyNotStart: (resource) =>
+      choice.isChosen(resource)
+        ? `picket drbd use-data ${resource} is in progress`
+        : copies.whyStale(resource),
+    copies,
     decided: (command) => choice.decide(command as DrbdUseDataCommand),
     claimed: (claim) => claiming.heard(claim),
     waits: () => drbdWaits(calls.values(), deps.self.name, nameOf),
-    warnings: () => [...calls.values()].flatMap(warningsOfCall),
+    warnings: () => [...[...calls.values()].flatMap(warningsOfCall), ...copies.warnings()],
     // Handlers get no answer: they ask the next daemon.
     stop() {
       ending.abort();
       inSync.stop();
+      copies.stop();
       for (const call of calls.values()) {
         call.impatient();
         call.poke();

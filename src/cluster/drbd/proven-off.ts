@@ -2,7 +2,6 @@
  * Tells DRBD's fence-peer handler in advance which peers are off, while a resource is promoted here: the handler's
  * shell reads a file, as a start of Node.js for each of thirty disks would take longer than the whole failover.
  */
-import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 
 export interface ProvenOff {
@@ -49,23 +48,4 @@ export function createProvenOff({ files, runFolder, names, log }: ProvenOffDeps)
     tell: (resource) => attempt(write(resource)),
     over: (resource) => attempt(files.remove(path(resource))),
   };
-}
-
-/** The agents, with one for `drbd` that tells what is proven while it promotes. */
-export function guardDrbd(agents: AgentRegistry, proven: () => ProvenOff): AgentRegistry {
-  const found = agents.find('drbd');
-  if (found === undefined) return agents;
-  const guarded: Agent = {
-    ...found,
-    async start(operation: Operation) {
-      const resource = operation.resource.attributes['resource'] ?? '';
-      await proven().tell(resource);
-      try {
-        return await found.start(operation);
-      } finally {
-        await proven().over(resource);
-      }
-    },
-  };
-  return { types: agents.types, find: (type) => (type === 'drbd' ? guarded : agents.find(type)) };
 }

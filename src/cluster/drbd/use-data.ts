@@ -1,13 +1,17 @@
 /**
  * An operator's decision that this node's copy of a resource counts. After a loss of power on both nodes nobody else can
- * know: the one that is back alone has data that was current when it went, and its peer may have gone on.
+ * know: the one that is back alone has data that was current when it went, and its peer may have gone on. The decision is
+ * stored in the ledger before DRBD acts on it, so that the other copy is never used again without a resync.
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/cluster/api/commands.ts';
 import type { EventFields } from '#src/cluster/api/event-log.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { type Clock, type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
+import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { timeText } from './copy-rules.ts';
+import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
 import { findDrbdPeer } from './peer.ts';
 
@@ -17,6 +21,8 @@ export interface UseDataDeps {
   readonly drbd: Drbd | undefined;
   /** Proof that the node is off; undefined when it may have power. */
   readonly whyOff: (node: NodeConfig) => Promise<string | undefined>;
+  readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
+  readonly quorum: () => QuorumVerdict;
   readonly lastInSync: (resource: string) => Millis | undefined;
   readonly emit: (event: EventFields) => void;
   readonly clock: Clock;
@@ -34,16 +40,20 @@ const PROMOTION_MS: Millis = 90_000;
 const TRY_AGAIN_MS: Millis = 300;
 
 export function createUseData(deps: UseDataDeps): UseData {
-  const { self, config, drbd, whyOff, lastInSync, emit, clock } = deps;
+  const { self, config, drbd, whyOff, copies, lastInSync, emit, clock } = deps;
   const chosen = new Set<string>();
 
-  /** Why the copy can't be chosen; or the peers, each with what proves that it is off. */
-  async function judge(name: string): Promise<string | readonly string[]> {
+  /** The resource, or why its copy can't be chosen. */
+  async function inspect(name: string): Promise<DrbdResource | string> {
     const seen = await drbd?.look();
     if (seen === undefined || 'problem' in seen) return seen?.problem ?? 'this host has no DRBD';
     const found = seen.find((resource) => resource.name === name);
-    const against = found === undefined ? `${self.name} has no DRBD resource ${name}` : objection(found);
-    if (against !== undefined) return against;
+    if (found === undefined) return `${self.name} has no DRBD resource ${name}`;
+    return objection(found, copies.whyStale(name) !== undefined) ?? found;
+  }
+
+  /** The peers, each with what proves that it is off; or why there is no such proof. */
+  async function provePeersOff(name: string): Promise<string | readonly string[]> {
     const proofs: string[] = [];
     const hosts = (await drbd?.hosts(name)) ?? [];
     const isOwn = (host: string): boolean => nodeOfHost(config().nodes, host)?.id === self.id;
@@ -66,26 +76,45 @@ export function createUseData(deps: UseDataDeps): UseData {
     }
   }
 
+  /** Stores the decision and has DRBD accept it. Resolves with the reason if that failed. */
+  async function execute({ name, role }: DrbdResource, who: string): Promise<string | undefined> {
+    if (!(await copies.choose(name, who)))
+      return 'the decision could not be stored in the ledger; check picket status and try again';
+    // A peer that has booted in the meantime may already be using its copy.
+    const proofs = await provePeersOff(name);
+    if (typeof proofs === 'string') return proofs;
+    if (role === 'Primary') return undefined;
+    // Promoting it is what makes DRBD call the copy up to date. Its service promotes it again.
+    const failure = await drbd?.promote(name, PROMOTION_MS);
+    // A promotion that timed out may still take effect, so the demotion follows in any case.
+    await release(name);
+    return failure?.reason;
+  }
+
   return {
     isChosen: (resource) => chosen.has(resource),
     async decide({ resource, who, dryRun }) {
-      const found = await judge(resource);
+      const found = await inspect(resource);
       if (typeof found === 'string') return result('FAIL', found);
+      const proofs = await provePeersOff(resource);
+      if (typeof proofs === 'string') return result('FAIL', proofs);
+      const { quorate, reason } = deps.quorum();
+      if (!quorate) return result('FAIL', `${self.name} has no quorum (${reason}); see picket status`);
+      if (chosen.has(resource)) return result('FAIL', `another use-data for ${resource} is in progress`);
       const since = lastInSync(resource);
       const age =
         since === undefined
           ? 'never seen in step with it'
           : `last seen in step with it at ${timeText(since)}`;
-      const facts = `${found.join(', ')}; the copy of ${resource} on ${self.name} was ${age}`;
+      const facts = `${proofs.join(', ')}; the copy of ${resource} on ${self.name} was ${age}`;
       if (dryRun === true) return result('SUCCESS', facts);
       chosen.add(resource);
-      // Promoting it is what makes DRBD call the copy up to date. Its service promotes it again.
-      const why = await drbd?.promote(resource, PROMOTION_MS);
+      const why = await execute(found, who);
+      if (why !== undefined) copies.withdraw(resource);
       chosen.delete(resource);
       if (why !== undefined) return result('FAIL', why);
       const message = `${who} decided that the copy of DRBD ${resource} on ${self.name} counts: ${facts}`;
       emit({ name: 'drbd.data-chosen', node: self.name, message, data: { resource, who } });
-      await release(resource);
       return result(
         'SUCCESS',
         `the copy of ${resource} on ${self.name} counts from now on; what stands on it starts by itself`,
@@ -94,18 +123,14 @@ export function createUseData(deps: UseDataDeps): UseData {
   };
 }
 
-function objection(found: DrbdResource): string | undefined {
+function objection(found: DrbdResource, isStale: boolean): string | undefined {
   const { name, disks, connections } = found;
   if (connections.some(({ state }) => state === 'Connected'))
     return `${name} is connected to its peer: they have found out themselves whose data is newer`;
-  if (hasAllData(found)) return `the copy of ${name} here counts already: it is up to date`;
+  if (hasAllData(found) && !isStale) return `the copy of ${name} here counts already: it is up to date`;
   const unfit = disks.find((disk) => disk !== 'Consistent' && disk !== 'UpToDate');
   if (disks.length > 0 && unfit === undefined) return undefined;
   return `the copy of ${name} here is ${unfit ?? 'missing'}, so it is no state that ever was: its peer has to come back`;
-}
-
-function timeText(at: Millis): string {
-  return `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }
 
 function result(code: CommandResult['code'], message: string): CommandResult {

@@ -211,7 +211,9 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     known: (type) =>
       [...all.values()]
         .filter(({ resource }) => resource.type === type)
-        .map(({ resource, unready, readySince }) => ({
+        .map(({ service, resource, unready, readySince }) => ({
+          service,
+          replica: unready.replica,
           resource,
           ready: unready.move === undefined,
           since: readySince,

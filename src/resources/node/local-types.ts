@@ -104,6 +104,8 @@ export interface Groundworks {
 }
 
 export interface KnownGround {
+  readonly service: string;
+  readonly replica: Unready['replica'];
   readonly resource: ResourceConfig;
   readonly ready: boolean;
   /** When it last became ready, monotonic ms; undefined when this daemon has not seen it ready. */

@@ -158,6 +158,10 @@ const FORMS: { readonly [Kind in Action['kind']]: Form<Kind> } = {
     ],
   },
   'follow-advice': { kind: 'follow-advice', pieces: [word('operator'), AT, word('follows advice')] },
+  'resolve-split-brain': {
+    kind: 'resolve-split-brain',
+    pieces: [word('operator'), AT, word('resolve-split-brain')],
+  },
   'use-data': {
     kind: 'use-data',
     pieces: [word('operator'), AT, word('use-data'), field('resource', resource)],

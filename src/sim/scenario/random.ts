@@ -8,6 +8,7 @@ import { createDice, type Dice } from '#src/sim/random.ts';
 import { advised } from './advice.ts';
 import { type RandomCluster, randomCluster } from './cluster.ts';
 import { combinedFaults } from './combined-faults.ts';
+import { withDiscardedCopy } from './discarded-copies.ts';
 import { type Later, randomFault, soon } from './faults.ts';
 import { migrations, withGuests } from './guests.ts';
 import { hostFaults } from './hosts.ts';
@@ -40,7 +41,7 @@ export function randomSimulation(seed: number, { nodes }: { readonly nodes?: num
   plan.push(...withdrawals(seed, cluster, length));
   plan.push(...advised(seed, cluster, length));
   // Sorting is stable: within one instant the order of the plan stays.
-  return { xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length };
+  return withDiscardedCopy({ xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length });
 }
 
 /** Boots all hosts, mostly at once; sometimes one comes much later. */

@@ -67,7 +67,7 @@ test('without DRBD: words that say what is missing', async () => {
     missing: true,
     problem: expect.stringMatching(/drbdsetup can't be run .*drbd-utils/),
   });
-  expect(await drbd.resumeIo('r0')).toContain("drbdadm can't be run");
+  expect((await drbd.resumeIo('r0'))?.reason).toContain("drbdadm can't be run");
 });
 
 test('without the kernel module there are no resources', async () => {
@@ -85,14 +85,14 @@ test('what the tools complain of is passed on', async () => {
   expect(await drbd.look()).toEqual({
     problem: expect.stringContaining('no answer from the kernel [exit code 20]'),
   });
-  expect(await drbd.resumeIo('r0')).toBe(
+  expect((await drbd.resumeIo('r0'))?.reason).toBe(
     'drbdadm resume-io r0 failed: r0: not defined in your config [exit code 1]',
   );
 });
 
 test('but for the secret in a file that they quote', async () => {
   const drbd = await drbdWith({ drbdadm: `echo 'r0.res:4: parse error: shared-secret "x7y";' >&2; exit 10` });
-  expect(await drbd.resumeIo('r0')).toContain('r0.res:4: parse error: shared-secret "***"; [exit');
+  expect((await drbd.resumeIo('r0'))?.reason).toContain('r0.res:4: parse error: shared-secret "***"; [exit');
 });
 
 test('output that is not understood is no answer', async () => {

@@ -1,0 +1,137 @@
+/**
+ * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as UpToDate
+ * and is promoted without the fence-peer handler, even if an operator has since chosen the other copy. Pure.
+ */
+import { type Advice, advise } from '#src/advice/advise.ts';
+import type { Step } from '#src/advice/step.ts';
+import type { ReplicaState } from '#src/agents/agent.ts';
+import type { CopyRecord, Divergence } from '#src/cluster/ledger/drbd-records.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+/** One node's copy of a resource. */
+export interface Copy {
+  readonly node: string;
+  readonly record: CopyRecord | undefined;
+  /** The node's boot id if it is a member of the active view. */
+  readonly memberBoot: string | undefined;
+}
+
+/** All copies of a resource, as this node knows them. */
+export interface Copies {
+  readonly resource: string;
+  /** This node's boot id. */
+  readonly boot: string;
+  readonly own: Copy;
+  readonly peers: readonly Copy[];
+}
+
+/** This node's record after it has observed the state of its copy. */
+export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyRecord {
+  const { boot, own, peers } = copies;
+  if (state.connected && state.synchronized)
+    return { boot, verified: true, supersedes: marksOf(peers, () => true) };
+  const wasVerified = isVerified(copies);
+  // A copy that is UpToDate right after a boot continued alone earlier. This restores a mark that was lost or never stored.
+  const isAhead = state.upToDate && !state.synchronized && (state.writable || !wasVerified);
+  const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
+  const reporting = peers.filter(({ record, memberBoot }) => record && record.boot === memberBoot);
+  return {
+    boot,
+    verified: wasVerified || state.connected || state.writable || reporting.length >= state.peers,
+    diverged: kept ?? (isAhead ? { since: now } : undefined),
+    supersedes: own.record?.supersedes,
+  };
+}
+
+/** This node's record after an operator has chosen its copy. The decision replaces all earlier ones that are known here. */
+export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyRecord {
+  return {
+    boot,
+    verified: true,
+    diverged: { since: now, chosenBy: who },
+    supersedes: marksOf(peers, isChosen),
+  };
+}
+
+/** Why no service may start on this node's copy; undefined if the records permit it. */
+export function whyStale(copies: Copies): string | undefined {
+  const { resource, own, peers } = copies;
+  const remedy = `picket drbd use-data ${resource} ${own.node}`;
+  const rival = peers.find(
+    (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, own, peer),
+  );
+  if (rival !== undefined) {
+    const cause = isChosen(divergenceOf(copies, rival))
+      ? `an operator chose the copy on ${rival.node}`
+      : `${rival.node} has used its copy alone`;
+    return `the copy of DRBD ${resource} here needs a resync, because ${cause}; if ${rival.node} does not come back: ${remedy}`;
+  }
+  if (isVerified(copies)) return undefined;
+  return `the copy of DRBD ${resource} here may be old, because its peer has not been seen since this node booted; if the peer does not come back: ${remedy}`;
+}
+
+/** Describes a split brain between two members, and how to resolve it; undefined if there is none. */
+export function splitBrain(copies: Copies): Advice | undefined {
+  const { resource, own, peers } = copies;
+  const [first, second] = [own, ...peers]
+    .filter((copy) => copy.memberBoot !== undefined && divergenceOf(copies, copy) !== undefined)
+    .toSorted((a, b) => (a.node < b.node ? -1 : 1));
+  if (first === undefined || second === undefined) return undefined;
+  const drbdadm = ({ node }: Copy, ...args: readonly string[]): Step => ({
+    command: ['drbdadm', ...args, resource],
+    on: node,
+  });
+  const discard = (copy: Copy): Advice =>
+    advise`${drbdadm(copy, 'secondary')}; ${drbdadm(copy, 'disconnect')}; ${drbdadm(copy, 'connect', '--discard-my-data')}`;
+  const history = (copy: Copy): string => {
+    const mark = divergenceOf(copies, copy);
+    return mark?.chosenBy === undefined
+      ? `${copy.node} has used its copy alone`
+      : `${mark.chosenBy} chose the copy on ${copy.node} at ${timeText(mark.since)}`;
+  };
+  const summary = `DRBD ${resource} has a split brain and is not replicated: ${history(first)}, and ${history(second)}`;
+  const [kept, lost] = prevails(copies, first, second) ? [first, second] : [second, first];
+  // Unlike `connect`, `adjust` also succeeds on a node that is already trying to connect.
+  const reconnect = drbdadm(kept, 'adjust');
+  if (prevails(copies, kept, lost))
+    return advise`${summary}. To discard the copy on ${lost.node}, run on ${lost.node}: ${discard(lost)}. Then run on ${kept.node}: ${reconnect}`;
+  const { text } =
+    advise`${summary}. No service starts on either copy. Decide which copy to keep, and run on the other node: ${discard(lost)}. Then run on the node that you keep: ${reconnect}`;
+  return { text, steps: [] };
+}
+
+export function timeText(at: Millis): string {
+  return `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+}
+
+/** An operator can choose another copy only while this node is off, so the result holds until the next boot. */
+function isVerified({ boot, own }: Copies): boolean {
+  return own.record?.boot === boot && own.record.verified;
+}
+
+/** The copy's mark, unless another node has superseded it. */
+function divergenceOf({ own, peers }: Copies, copy: Copy): Divergence | undefined {
+  const mark = copy.record?.diverged;
+  if (mark === undefined) return undefined;
+  const isSuperseded = [own, ...peers].some(
+    (other) => other !== copy && other.record?.supersedes?.includes(mark.since) === true,
+  );
+  return isSuperseded ? undefined : mark;
+}
+
+/** A chosen copy prevails over one that was only used alone. Two decisions cannot be ordered, because clocks may be wrong. */
+function prevails(copies: Copies, copy: Copy, other: Copy): boolean {
+  return isChosen(divergenceOf(copies, copy)) && !isChosen(divergenceOf(copies, other));
+}
+
+function isChosen(mark: Divergence | undefined): boolean {
+  return mark?.chosenBy !== undefined;
+}
+
+function marksOf(
+  peers: readonly Copy[],
+  matches: (mark: Divergence) => boolean,
+): readonly Millis[] | undefined {
+  const marks = peers.flatMap(({ record }) => record?.diverged ?? []).filter(matches);
+  return marks.length === 0 ? undefined : marks.map(({ since }) => since);
+}

@@ -1,0 +1,110 @@
+/** Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them. */
+import type { Unready } from '#src/agents/agent.ts';
+import type { Warning } from '#src/cluster/api/status.ts';
+import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
+import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import { ledgerInForce } from '#src/membership/ledger.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { Groundworks, KnownGround } from '#src/resources/node/local-types.ts';
+import { type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
+
+export interface CopyTrackerDeps {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly boot: string;
+  readonly config: () => Pick<ClusterConfig, 'nodes'>;
+  readonly membership: () => Membership;
+  /** The DRBD resources of cluster.xml. */
+  readonly known: () => readonly (KnownGround & { readonly name: string })[];
+  readonly unready: Groundworks['unready'];
+  readonly tell: Tell;
+  /** Resolves at the next change of the ledger, or after so long. */
+  readonly nextChange: (longest: Millis) => Promise<void>;
+  readonly clock: Clock;
+}
+
+export interface CopyTracker {
+  /** Call this when a copy, the ledger or the view has changed. */
+  follow(): void;
+  /** Why no service may start on this node's copy; undefined if one may. */
+  whyStale(resource: string): string | undefined;
+  /** The agents' reasons against each service on this node, with those reasons added. */
+  unready(): ReadonlyMap<string, Unready>;
+  /** Records an operator's decision for this node's copy. Resolves with true once all members have stored it. */
+  choose(resource: string, who: string): Promise<boolean>;
+  /** Withdraws the last decision for the resource, because it could not be executed. */
+  withdraw(resource: string): void;
+  warnings(): readonly Warning[];
+  stop(): void;
+}
+
+const STORE_MS: Millis = 20_000;
+
+export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
+  const { self, boot, clock, known } = deps;
+  const agreement = (): Membership['agreement'] => deps.membership().agreement;
+  /** The rules use these records immediately, because a coordinator of an earlier version never stores them. */
+  const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
+  const beforeChoice = new Map<string, CopyRecord | undefined>();
+  const stored = (resource: string): CopyRecord | undefined =>
+    copyRecordsOf(ledgerInForce(agreement()), self.id)[resource];
+  const publisher = createPublisher({
+    key: drbdKey(self.id),
+    fact: () => (records.size === 0 ? undefined : Object.fromEntries(records)),
+    isStored: (fact) => JSON.stringify(fact) === JSON.stringify(copyRecordsOf(agreement().ledger, self.id)),
+    epoch: () => agreement().activeView?.epoch,
+    tell: deps.tell,
+    clock,
+  });
+
+  function copiesOf(resource: string): Copies {
+    const { ledger, activeView } = agreement();
+    const copy = ({ id, name }: CopyTrackerDeps['self']): Copy => ({
+      node: name,
+      record: id === self.id ? records.get(resource) : copyRecordsOf(ledger, id)[resource],
+      memberBoot: activeView?.members.find((member) => member.id === id)?.incarnation.boot,
+    });
+    const peers = deps.config().nodes.filter(({ id }) => id !== self.id);
+    return { resource, boot, own: copy(self), peers: peers.map(copy) };
+  }
+
+  function follow(): void {
+    for (const { name, replica } of known())
+      if (replica !== undefined)
+        records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall())));
+    publisher.follow();
+  }
+
+  return {
+    follow,
+    whyStale: (resource) =>
+      known().some(({ name }) => name === resource) ? whyStale(copiesOf(resource)) : undefined,
+    unready() {
+      const restricted = new Map(deps.unready());
+      for (const { service, name } of known()) {
+        const found = restricted.get(service);
+        const start = whyStale(copiesOf(name));
+        if (found !== undefined && start !== undefined) restricted.set(service, { start, ...found });
+      }
+      return restricted;
+    },
+    async choose(resource, who) {
+      const since = Math.round(clock.wall());
+      const end = clock.now() + STORE_MS;
+      const isStored = (): boolean => stored(resource)?.diverged?.since === since;
+      beforeChoice.set(resource, records.get(resource));
+      records.set(resource, choose(copiesOf(resource), who, since));
+      publisher.follow();
+      while (!isStored() && clock.now() < end) await deps.nextChange(end - clock.now());
+      return isStored();
+    },
+    withdraw(resource) {
+      records.set(resource, beforeChoice.get(resource) ?? { boot, verified: false });
+      follow();
+    },
+    warnings: () => known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []),
+    stop: () => publisher.stop(),
+  };
+}

@@ -1,0 +1,47 @@
+/** Wraps the `drbd` agent, so that a start uses what the cluster knows about the copy and its peers. */
+import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import type { ProvenOff } from './proven-off.ts';
+
+export interface StartGuard {
+  readonly provenOff: ProvenOff;
+  /** Why no service may start on this node's copy; undefined if one may. */
+  whyNotStart(resource: string): string | undefined;
+}
+
+/** A resource that was just added to cluster.xml has yet to be inspected and connected. */
+const PATIENCE_MS: Millis = 15_000;
+const RETRY_MS: Millis = 300;
+
+export function guardDrbd(agents: AgentRegistry, guard: () => StartGuard): AgentRegistry {
+  const found = agents.find('drbd');
+  if (found === undefined) return agents;
+  const guarded: Agent = {
+    ...found,
+    async start(operation: Operation) {
+      const resource = operation.resource.attributes['resource'] ?? '';
+      // Placement avoids a stale copy, but it may act on an old report, and a restart in place does not consult it.
+      const reason = await lastingObjection(operation, () => guard().whyNotStart(resource));
+      if (reason !== undefined) return { ok: false, reason, timedOut: false };
+      await guard().provenOff.tell(resource);
+      try {
+        return await found.start(operation);
+      } finally {
+        await guard().provenOff.over(resource);
+      }
+    },
+  };
+  return { types: agents.types, find: (type) => (type === 'drbd' ? guarded : agents.find(type)) };
+}
+
+async function lastingObjection(
+  { ports: { clock }, cancel, timeout }: Operation,
+  objection: () => string | undefined,
+): Promise<string | undefined> {
+  const end = clock.now() + Math.min(PATIENCE_MS, timeout / 2);
+  for (;;) {
+    const reason = objection();
+    if (reason === undefined || cancel.aborted || clock.now() >= end) return reason;
+    await pause(clock, RETRY_MS, cancel);
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * The history of each node's DRBD copies (`drbd:ID`). Only the node itself changes its record, so a merge of two ledgers
+ * keeps the latest statement of every node. See drbd/copy-rules.ts. Pure.
+ */
+import type { Millis } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+
+/** Marks a copy that may have data that its peers lack. */
+export interface Divergence {
+  /** Wall-clock ms. It identifies the mark and is never used for ordering. */
+  readonly since: Millis;
+  /** The operator who chose this copy with `picket drbd use-data`. */
+  readonly chosenBy?: string;
+}
+
+export interface CopyRecord {
+  /** The boot of the node in which the copy was last inspected. */
+  readonly boot: string;
+  /** During that boot, the node established that it has not missed a decision for another copy. */
+  readonly verified: boolean;
+  readonly diverged?: Divergence | undefined;
+  /** Marks of other nodes that no longer apply, because this copy has their data or was chosen over them. */
+  readonly supersedes?: readonly Millis[] | undefined;
+}
+
+/** By DRBD resource name. */
+export type CopyRecords = Readonly<Record<string, CopyRecord>>;
+
+export function drbdKey(node: NodeId): string {
+  return `drbd:${node}`;
+}
+
+export function copyRecordsOf(ledger: Ledger, node: NodeId): CopyRecords {
+  return (ledger.get(drbdKey(node))?.value ?? {}) as CopyRecords;
+}
+
+/** Parses a member's report; undefined if it is malformed. Unknown fields are kept. */
+export function readCopyRecords(text: string): CopyRecords | undefined {
+  try {
+    const records = JSON.parse(text) as CopyRecords;
+    const isValid = Object.values(records).every(
+      ({ boot, supersedes = [] }) => typeof boot === 'string' && Array.isArray(supersedes),
+    );
+    return isValid ? records : undefined;
+  } catch {
+    return undefined;
+  }
+}

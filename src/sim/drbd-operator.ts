@@ -1,0 +1,61 @@
+/** An operator who chooses a copy of a DRBD device, and who later resolves the resulting split brain. */
+import type { Step } from '#src/advice/step.ts';
+import { applyChoice, type Device, isSplit } from './drbd-device.ts';
+import { drbdadm } from './drbd-tools.ts';
+import type { World } from './world-type.ts';
+
+/** Runs `picket drbd use-data` like the command line does: first as a dry run. True if there may be anything to decide. */
+export function useData(world: World, node: number, resource: string): boolean {
+  const { daemon, name } = world.host(node);
+  const device = world.drbd.devices.find((one) => one.name === resource);
+  if (daemon === undefined || device === undefined) return false;
+  const command = { resource, node: name, who: 'operator' };
+  void daemon.drbd.useData({ ...command, dryRun: true }).then(async ({ code }) => {
+    if (code !== 'SUCCESS' || world.host(node).daemon !== daemon) return;
+    world.drbd.side(device, node).chosen = true;
+    await daemon.drbd.useData(command);
+  });
+  return !device.connected;
+}
+
+/** Resolves each split brain that the node's status reports, with the commands that it proposes. True if there was one. */
+export function resolveSplitBrains(world: World, node: number): boolean {
+  const { daemon, still } = world.host(node);
+  const split = world.drbd.devices.filter(
+    (device) => isSplit(device) && device.sides.every(({ up, discardMine }) => up && !discardMine),
+  );
+  if (split.length === 0 || daemon === undefined || still) return false;
+  const { warnings, advice = [] } = daemon.status();
+  let found = false;
+  for (const device of split) {
+    const isAbout = (text: string): boolean => text.startsWith(`DRBD ${device.name} has a split brain`);
+    // After a fence device has lied, Picket cannot know which copies were written.
+    if (!device.excused && !warnings.some(isAbout)) continue;
+    const proposed = advice.find(({ warning }) => isAbout(warning))?.steps ?? [];
+    void run(world, device, proposed.length > 0 && !device.excused ? proposed : ownSteps(world, device));
+    found = true;
+  }
+  return found;
+}
+
+/** Where status leaves the choice to the operator, the copy that is in use or was written last is kept. */
+function ownSteps(world: World, device: Device): readonly Step[] {
+  const [first, second] = device.sides;
+  const keepsFirst = first.role === second.role ? first.data >= second.data : first.role === 'Primary';
+  const [kept, discarded] = keepsFirst ? [1, 2] : [2, 1];
+  return [
+    { command: ['drbdadm', 'disconnect', device.name], on: world.host(discarded).name },
+    { command: ['drbdadm', 'connect', '--discard-my-data', device.name], on: world.host(discarded).name },
+    { command: ['drbdadm', 'connect', device.name], on: world.host(kept).name },
+  ];
+}
+
+async function run(world: World, device: Device, steps: readonly Step[]): Promise<void> {
+  for (const { command, on } of steps) {
+    const host = world.hosts.find(({ name }) => name === on);
+    if (host === undefined) throw new Error(`no node is named for ${command.join(' ')}`);
+    if (command.includes('--discard-my-data')) applyChoice(device, world.drbd.side(device, 3 - host.id));
+    await drbdadm(world.drbd, host.id, device, command.slice(1));
+  }
+  world.drbd.changed();
+}

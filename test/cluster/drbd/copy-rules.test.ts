@@ -1,0 +1,85 @@
+/** Which DRBD copy may be used, by the records of both nodes. */
+import { expect, test } from 'vitest';
+import type { ReplicaState } from '#src/agents/agent.ts';
+import { type Copies, choose, observe, splitBrain, whyStale } from '#src/cluster/drbd/copy-rules.ts';
+import type { CopyRecord } from '#src/cluster/ledger/drbd-records.ts';
+
+const DISCONNECTED: ReplicaState = {
+  upToDate: true,
+  inconsistent: false,
+  writable: false,
+  connected: false,
+  synchronized: false,
+  peers: 1,
+};
+const IN_SYNC: ReplicaState = { ...DISCONNECTED, connected: true, synchronized: true };
+const CLEAN: CopyRecord = { boot: 'now', verified: true };
+const USED_ALONE: CopyRecord = { ...CLEAN, diverged: { since: 1 } };
+const CHOSEN: CopyRecord = { ...CLEAN, diverged: { since: 2, chosenBy: 'root' } };
+
+function copies(own: CopyRecord | undefined, peer: CopyRecord | undefined, isMember = true): Copies {
+  return {
+    resource: 'r0',
+    boot: 'now',
+    own: { node: 'n1', record: own, memberBoot: 'now' },
+    peers: [{ node: 'n2', record: peer, memberBoot: isMember ? 'now' : undefined }],
+  };
+}
+
+function after(before: Copies, state: ReplicaState): Copies {
+  return { ...before, own: { ...before.own, record: observe(before, state, 9) } };
+}
+
+test('a copy that was in sync takes over from a dead peer', () => {
+  expect(whyStale(after(copies(CLEAN, CLEAN, false), DISCONNECTED))).toBeUndefined();
+});
+
+test('a disconnected copy is not used after the peer has used its own, even without a decision', () => {
+  expect(whyStale(after(copies(CLEAN, USED_ALONE), DISCONNECTED))).toContain('n2 has used its copy alone');
+});
+
+test('after a boot, a copy is used only once the peer has reported on its own copy in its current boot', () => {
+  const booted = { ...USED_ALONE, boot: 'earlier' };
+  const stale = (peer: CopyRecord | undefined, isMember: boolean): string | undefined =>
+    whyStale(after(copies(booted, peer, isMember), DISCONNECTED));
+  expect(stale(CLEAN, false)).toContain('picket drbd use-data r0 n1');
+  expect(stale({ ...CLEAN, boot: 'earlier' }, true)).toContain('may be old');
+  expect(stale(undefined, true)).toContain('may be old');
+  expect(stale(CLEAN, true)).toBeUndefined();
+});
+
+test('a resync lifts the restriction, even if the peer dies before it has cleared its own mark', () => {
+  const resynced = after(copies(USED_ALONE, CHOSEN), IN_SYNC);
+  expect(whyStale(after(resynced, DISCONNECTED))).toBeUndefined();
+});
+
+test('a node that continues alone again replaces its superseded mark', () => {
+  const record = observe(
+    copies(CHOSEN, { ...CLEAN, supersedes: [2] }),
+    { ...DISCONNECTED, writable: true },
+    9,
+  );
+  expect(record.diverged).toEqual({ since: 9 });
+});
+
+test('a node that has lost its ledger still keeps the peer from using the other copy', () => {
+  const record = observe(copies(undefined, USED_ALONE), DISCONNECTED, 9);
+  expect(whyStale(copies(USED_ALONE, record))).toContain('needs a resync');
+});
+
+test('a decision replaces a known earlier one, whatever the clocks show', () => {
+  const record = choose(copies(USED_ALONE, CHOSEN, false), 'root', 0);
+  expect(whyStale(copies(record, CHOSEN))).toBeUndefined();
+  expect(whyStale(copies(CHOSEN, record))).toContain('an operator chose the copy on n2');
+});
+
+test('the commands for a split brain discard the copy that was not chosen', () => {
+  const discarding = (all: Copies): readonly (string | undefined)[] | undefined =>
+    splitBrain(all)
+      ?.steps.filter(({ command }) => command.includes('--discard-my-data'))
+      .map(({ on }) => on);
+  expect(discarding(copies(USED_ALONE, CHOSEN))).toEqual(['n1']);
+  expect(discarding(copies(CHOSEN, USED_ALONE))).toEqual(['n2']);
+  expect(discarding(copies(USED_ALONE, USED_ALONE))).toEqual([]);
+  expect(discarding(copies(CHOSEN, CLEAN))).toBeUndefined();
+});
