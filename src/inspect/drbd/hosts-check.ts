@@ -1,5 +1,5 @@
 /** Whether DRBD has a resource's copies on the very nodes that may run its service, and calls them alike. Pure. */
-import { type Complaint, error } from './complaint.ts';
+import { type Complaint, error, warning } from './complaint.ts';
 import type { DrbdDefinition, DrbdHost } from './definitions.ts';
 import { nodesMeant } from './nodes-meant.ts';
 import type { DrbdUse } from './use.ts';
@@ -67,6 +67,14 @@ export function hostComplaints(
       error(
         `DRBD does not take this host for "on ${own.called}": it can't bring ${name} up`,
         `write in ${file} what uname -n prints here`,
+      ),
+    );
+  const withDisk = hosts.filter(({ volumes }) => volumes.some(({ disk }) => disk !== 'none'));
+  if (withDisk.length > 2)
+    found.push(
+      warning(
+        `DRBD has ${withDisk.length} copies, but Picket is tested with two only`,
+        'use two copies, or see "Limits" in docs/drbd.md',
       ),
     );
   return found;

@@ -167,6 +167,14 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
   ],
 ])('%s', (_, text, use, line) => expect(said(text, use)).toBe(line));
 
+test('more than two copies are untested', () => {
+  const threeDisks = ODD_9.replaceAll('>none<', '>/dev/vdb<');
+  expect(said(threeDisks, {}, 'r0')).toContain(
+    'warning: DRBD has 3 copies, but Picket is tested with two only',
+  );
+  expect(said(ODD_9, {}, 'r0')).not.toContain('3 copies');
+});
+
 test('what other hosts have: names of the host itself, stacked resources, a third copy', () => {
   expect(said(ODD_84, {}, 'r1', ['r0'])).toContain(
     `error: DRBD does not take this host for "on node1.example.com"`,
