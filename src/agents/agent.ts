@@ -217,13 +217,9 @@ export type OperationResult =
       readonly unable?: Unable | undefined;
       /** Only a reset of this host mends it: its kernel has given something up that can't be stopped any more. */
       readonly needsReset?: true;
+      /** The resource was moved without Picket, possibly out of the cluster, so fencing this host would not stop it. */
+      readonly movedAway?: true;
     };
-
-/**
- * Words in the reason of a failed stop: somebody has moved the resource away, perhaps to a host outside the cluster. The
- * coordinator reads them: a fence of this host does not end such a resource.
- */
-export const MOVED_AWAY = 'was migrated to another host, and not by Picket';
 
 /** Wrong arguments, no permission, not installed, not configured: the numbers of OCF RA API 1.1 and LSB 5.0. */
 export type Unable = 2 | 4 | 5 | 6;
@@ -241,6 +237,8 @@ export interface MonitorResult {
   readonly needsReset?: true;
   /** With `unknown`: a migration of it may be under way, and can't be cancelled. Whoever has to know asks again. */
   readonly migrating?: true;
+  /** With `not-running`: the resource left this host by a migration. */
+  readonly migrated?: true;
 }
 
 export interface AgentRegistry {

@@ -124,8 +124,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         : await ask(member, order, LONGEST_ORDER_MS);
       if (reply instanceof Error) return { kind: 'unknown', reason: reply.message };
       if (reply.type === 'performed') {
-        const { ok, reason, state, migrating } = reply;
-        return { kind: 'done', ok, reason, state, ...(migrating && { migrating }) };
+        const { type: _type, epoch: _epoch, ...outcome } = reply;
+        return { kind: 'done', ...outcome };
       }
       return { kind: 'unknown', reason: reply.type === 'refused' ? reply.reason : `answered ${reply.type}` };
     },

@@ -15,6 +15,7 @@ import {
 import type { Operation } from './frame-types.ts';
 import { oneOf, readOperation, readPart, readState, UnknownValue, writeOperation } from './frame-types.ts';
 import { picket } from './messages.js';
+import { readFacts, writeReason } from './released-phrases.ts';
 import type {
   Ability,
   Epoch,
@@ -112,6 +113,10 @@ export type Reply =
       readonly state: ServiceReport['state'];
       /** With `may-run`: a migration of it may be under way, and can't be cancelled. */
       readonly migrating?: true;
+      /** With a failed stop: the guest was migrated without Picket, and may run outside the cluster. */
+      readonly movedAway?: true;
+      /** With `may-run`: the service runs, and its last stop failed. */
+      readonly stillRuns?: true;
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
@@ -229,12 +234,13 @@ function writeBody(body: Frame['body']): object {
     }
     case 'perform':
       return { ...body, epoch: writeEpoch(body.epoch), operation: writeOperation(body.operation) };
+    case 'performed':
+      return { ...body, epoch: writeEpoch(body.epoch), reason: writeReason(body) };
     case 'silent':
       return { ...body, epoch: writeEpoch(body.epoch), ms: Math.floor(body.ms) };
     case 'activate':
     case 'installed':
     case 'replicated':
-    case 'performed':
     case 'confirm':
     case 'configure':
     case 'fence':
@@ -312,13 +318,15 @@ function readBody(wire: picket.Frame): Frame['body'] {
     };
   }
   if (wire.performed) {
+    const reason = wire.performed.reason ?? '';
     return {
       type: 'performed',
       epoch: readEpoch(wire.performed.epoch),
       ok: wire.performed.ok ?? false,
-      reason: wire.performed.reason ?? '',
+      reason,
       state: readState(wire.performed.state),
       ...(wire.performed.migrating && { migrating: true }),
+      ...readFacts({ ...wire.performed, reason }),
     };
   }
   if (wire.report) {

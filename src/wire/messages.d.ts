@@ -1557,6 +1557,12 @@ export namespace picket {
         /** Performed migrating. */
         migrating: boolean;
 
+        /** Performed movedAway. */
+        movedAway: boolean;
+
+        /** Performed stillRuns. */
+        stillRuns: boolean;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1595,6 +1601,12 @@ export namespace picket {
 
             /** Performed migrating */
             migrating?: (boolean|null);
+
+            /** Performed movedAway */
+            movedAway?: (boolean|null);
+
+            /** Performed stillRuns */
+            stillRuns?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

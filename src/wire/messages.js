@@ -3947,6 +3947,8 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [reason] Performed reason
          * @property {string|null} [state] Performed state
          * @property {boolean|null} [migrating] Performed migrating
+         * @property {boolean|null} [movedAway] Performed movedAway
+         * @property {boolean|null} [stillRuns] Performed stillRuns
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4019,6 +4021,22 @@ export const picket = $root.picket = (() => {
         Performed.prototype.migrating = false;
 
         /**
+         * Performed movedAway.
+         * @member {boolean} movedAway
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.movedAway = false;
+
+        /**
+         * Performed stillRuns.
+         * @member {boolean} stillRuns
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.stillRuns = false;
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4044,6 +4062,10 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 4, wireType 2 =*/34).string(message.state);
             if (message.migrating != null && $Object.hasOwnProperty.call(message, "migrating") && message.migrating !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.migrating);
+            if (message.movedAway != null && $Object.hasOwnProperty.call(message, "movedAway") && message.movedAway !== false)
+                writer.uint32(/* id 6, wireType 0 =*/48).bool(message.movedAway);
+            if (message.stillRuns != null && $Object.hasOwnProperty.call(message, "stillRuns") && message.stillRuns !== false)
+                writer.uint32(/* id 7, wireType 0 =*/56).bool(message.stillRuns);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4128,6 +4150,24 @@ export const picket = $root.picket = (() => {
                             message.migrating = value;
                         else
                             delete message.migrating;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.movedAway = value;
+                        else
+                            delete message.movedAway;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.stillRuns = value;
+                        else
+                            delete message.stillRuns;
                         continue;
                     }
                 }

@@ -63,14 +63,12 @@ const PAUSED: Readonly<Record<string, DomainKind>> = {
   'shutting down': 'passing',
 };
 
-export const MIGRATED = 'the guest was migrated away';
-
 /** Why the guest is off, by the reason of `shut off`. */
 const ENDS: Readonly<Record<string, string>> = {
   shutdown: 'the guest shut itself down, or somebody pressed its power button',
   destroyed: 'the guest was destroyed',
   crashed: 'the guest, or its QEMU, crashed',
-  migrated: MIGRATED,
+  migrated: 'the guest was migrated away',
   saved: 'the guest was saved and ended (virsh managedsave, or libvirt-guests)',
   failed: 'QEMU failed',
   daemon: 'libvirt ended it',
@@ -81,7 +79,11 @@ export function judgeState(domain: GuestState, name: string): MonitorResult {
   const words = stateText(domain);
   switch (kindOf(domain)) {
     case 'off':
-      return { status: 'not-running', reason: ENDS[domain.reason] ?? '' };
+      return {
+        status: 'not-running',
+        reason: ENDS[domain.reason] ?? '',
+        ...(domain.reason === 'migrated' && { migrated: true }),
+      };
     case 'running':
       if (domain.state === 'paused')
         return {

@@ -5,7 +5,7 @@ import { isOutOfTurn } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
 import { busyWith } from './busy.ts';
-import { type GuestState, judgeState, kindOf, MIGRATED, stateText } from './domain-state.ts';
+import { type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type Guest, openGuest, type Sight } from './guest.ts';
 import { letGo } from './migrate.ts';
@@ -33,7 +33,7 @@ export async function monitorGuest(operation: Operation, depth: number): Promise
     sight = await guest.look();
     result = await judge(guest, sight);
   }
-  if (operation.leftFor !== undefined && result.reason === MIGRATED && guest.driver.arrivesPaused) {
+  if (operation.leftFor !== undefined && result.migrated && guest.driver.arrivesPaused) {
     const why = await letGo(guest, operation.leftFor);
     if (why !== undefined) return { status: 'unknown', reason: why };
   }

@@ -3,12 +3,13 @@
  * the cluster: a stop that called it stopped would have it started a second time. Known until a start is
  * ordered or the host boots.
  */
-import { MOVED_AWAY, type MonitorResult, type Operation } from '#src/agents/agent.ts';
+import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { instanceName } from '../instance.ts';
-import { kindOf, MIGRATED } from './domain-state.ts';
+import { kindOf } from './domain-state.ts';
 import type { Sight } from './guest.ts';
 
-export const MOVED_EXTERNALLY = `the guest ${MOVED_AWAY}, so it may run there: bring it back with virsh migrate, or end it there`;
+export const MOVED_EXTERNALLY =
+  'the guest was migrated to another host, and not by Picket, so it may run there: bring it back with virsh migrate, or end it there';
 
 export interface Residents {
   /** Whether the guest was seen running here, also by an earlier daemon, and Picket has not sent it away since. */
@@ -56,7 +57,7 @@ export function createResidents(): Residents {
     async judge(operation, result) {
       if (result.status === 'running') await note(operation);
       if (result.status !== 'not-running') return result;
-      const isMoved = result.reason === MIGRATED && (await has(operation));
+      const isMoved = result.migrated === true && (await has(operation));
       // Moved while no daemon was there: the monitor that follows finds it gone, as that of the daemon before would have.
       if (isMoved && operation.unseen === true) return { status: 'running', reason: '' };
       // Any other probe asks what is here, and nothing else.

@@ -34,7 +34,8 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   let unanswered = 0;
   // When the time is up, the last sight of the guest says more than another one.
   for (; ; sight = guest.left() > 0 ? await guest.look() : sight) {
-    if (resident && isMovedExternally(sight)) return failed(MOVED_EXTERNALLY);
+    if (resident && isMovedExternally(sight))
+      return { ok: false, reason: MOVED_EXTERNALLY, timedOut: false, movedAway: true };
     const over = await conclude(guest, sight);
     if (over?.ok === true && !seen && (await mayBegin(guest, sight))) {
       if (guest.left() > 0) continue;

@@ -2,7 +2,6 @@
 
 import type { Millis } from '#src/host/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
-import type { LocalState } from '#src/resources/service-entry.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { CommandResult } from './commands.ts';
@@ -13,14 +12,7 @@ export type ReportRequest = Extract<Request, { type: 'report' }>;
 
 /** Outcome of an order to a member. */
 export type Performed =
-  | {
-      readonly kind: 'done';
-      readonly ok: boolean;
-      readonly reason: string;
-      readonly state: LocalState;
-      /** With `may-run`: see MonitorResult.migrating. */
-      readonly migrating?: true;
-    }
+  | ({ readonly kind: 'done' } & Omit<Extract<Reply, { type: 'performed' }>, 'type' | 'epoch'>)
   /** No answer: the operation may have been carried out or not. */
   | { readonly kind: 'unknown'; readonly reason: string };
 

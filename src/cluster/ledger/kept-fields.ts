@@ -38,6 +38,7 @@ const FENCE: Fields<FenceRecord> = {
   method: true,
   device: true,
   why: true,
+  silent: true,
   silence: true,
   ...{ agentMs: true, offMs: true, began: true, ended: true, attempts: true, lastError: true, retryAt: true },
   ...{

@@ -31,6 +31,7 @@ import {
   fenceKey,
   fenceRecords,
   isOpen,
+  isSilent,
   lastFenceOf,
   newFence,
   serviceEntry,
@@ -198,14 +199,29 @@ function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledg
   return nodeRecord(base, id).standing === 'lost' || input.startUp || !context.held(id);
 }
 
-function whyLost(id: NodeId, { startUp }: MergeInput, context: MergeContext, base: Ledger): string {
+function whyLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): string {
   const before = nodeRecord(base, id);
   if (before.standing === 'lost') return before.why;
+  return knownCause(id, input, context, base) ?? 'vanished without leaving';
+}
+
+/** Whether the node was lost only because its heartbeats stopped. A fence that continues under a new id keeps the answer. */
+function isLostToSilence(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): boolean {
+  const last = nodeRecord(base, id).standing === 'lost' ? lastFenceOf(base, id)?.record : undefined;
+  return last === undefined ? knownCause(id, input, context, base) === undefined : isSilent(last);
+}
+
+function knownCause(
+  id: NodeId,
+  { startUp }: MergeInput,
+  context: MergeContext,
+  base: Ledger,
+): string | undefined {
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
   if (startUp) return 'missing while a node without a view starts; it may run services';
-  if (before.standing === 'held') return 'its daemon did not come back in time';
-  return context.missing?.(id) ?? 'vanished without leaving';
+  if (nodeRecord(base, id).standing === 'held') return 'its daemon did not come back in time';
+  return context.missing?.(id);
 }
 
 /** The incarnation of a node that was started last, as far as that can be told. */
@@ -224,6 +240,7 @@ function fences(input: MergeInput, context: MergeContext, base: Ledger): Readonl
       lookFirst: input.startUp,
       resumed: mayBeShot(id, base),
       why: whyLost(id, input, context, base),
+      silent: isLostToSilence(id, input, context, base),
       ...silenceOf(id, context, base),
     };
     return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;

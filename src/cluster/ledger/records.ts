@@ -20,6 +20,8 @@ export interface FenceRecord {
   readonly device?: string;
   /** Reason of the fence: why the node counted as lost. */
   readonly why?: string;
+  /** The only known cause is that its heartbeats stopped. Read it with `isSilent`. */
+  readonly silent?: boolean;
   /** ms for which nothing had been heard by then, for each link by name; null where nothing ever was. */
   readonly silence?: Readonly<Record<string, number | null>>;
   /** Address at which the node's host answered ping after that. */
@@ -69,7 +71,7 @@ export function fenceId(epoch: number, node: NodeId): string {
 export function newFence(
   node: NodeId,
   by: NodeId,
-  how: Pick<FenceRecord, 'asked' | 'wish' | 'lookFirst' | 'resumed' | 'why' | 'silence'>,
+  how: Pick<FenceRecord, 'asked' | 'wish' | 'lookFirst' | 'resumed' | 'why' | 'silent' | 'silence'>,
   now: number,
 ): FenceRecord {
   return {
@@ -103,12 +105,12 @@ export function isOpen({ state }: FenceRecord): boolean {
   return state === 'waiting' || state === 'running' || state === 'retrying';
 }
 
-/** As merge-view.ts words it. */
-const SILENT = 'vanished without leaving';
+/** Frozen: releases up to eb1dfd59 store this reason instead of `silent`. */
+const RELEASED_SILENT = 'vanished without leaving';
 
-/** Whether the node was lost for its silence alone. */
-export function isSilent({ why = SILENT }: FenceRecord): boolean {
-  return why === SILENT;
+/** Whether the node was lost only because its heartbeats stopped. */
+export function isSilent({ silent, why = RELEASED_SILENT }: FenceRecord): boolean {
+  return silent ?? why === RELEASED_SILENT;
 }
 
 /** Whether neither the host nor its fence device answered: both without power, or behind a network that was cut. */

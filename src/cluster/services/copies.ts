@@ -1,7 +1,6 @@
 /** Looks on all members for a service in `failed` or `error`: an operator's word counts only where one can't tell. */
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { STILL_RUNS } from '#src/resources/node/order-performer.ts';
 import type { Perform } from './migration-runner.ts';
 
 export interface CopiesDeps {
@@ -39,7 +38,7 @@ export async function findCopies(
       if (ended.aborted) return;
       unclear.set(node, look.reason);
       if (look.kind === 'done') {
-        const runs = look.state === 'running' || look.reason === STILL_RUNS;
+        const runs = look.state === 'running' || look.stillRuns === true;
         if (runs) running.push(node);
         if (runs || look.state === 'stopped') unclear.delete(node);
         return;

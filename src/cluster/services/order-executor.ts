@@ -103,7 +103,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     // Nothing has been tried, so nothing has failed: the coordinator may ask again.
     if (!result.ok && result.dropped) return refuse(result.reason, operation === 'start');
     const reason = result.ok ? '' : result.reason;
-    return { type: 'performed', epoch, ok: result.ok, reason, state: local.localState(service) };
+    const moved = !result.ok && result.movedAway && { movedAway: true as const };
+    return { type: 'performed', epoch, ok: result.ok, reason, state: local.localState(service), ...moved };
   }
 
   function carryOutInTurn(

@@ -34,7 +34,7 @@ export function readOutcome(
   performed: Extract<Performed, { kind: 'done' }>,
 ): ServiceEvent {
   const { node } = order;
-  const { ok, reason, state } = performed;
+  const { ok, reason, state, movedAway } = performed;
   if (operation === 'probe' && order.type === 'start') {
     if (state === 'running') return { type: 'started', node };
     return {
@@ -47,7 +47,8 @@ export function readOutcome(
     case 'start':
       return ok ? { type: 'started', node } : { type: 'start-failed', node, reason };
     case 'stop':
-      return ok ? { type: 'stopped', node } : { type: 'stop-failed', node, reason };
+      if (ok) return { type: 'stopped', node };
+      return { type: 'stop-failed', node, reason, ...(movedAway && { outside: true }) };
     case 'probe':
       return { type: 'probed', node, state, reason };
   }

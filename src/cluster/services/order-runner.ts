@@ -4,7 +4,6 @@
  * A start waits until no other member may run the service; placement has not checked that for a restart in place.
  */
 
-import { MOVED_AWAY } from '#src/agents/agent.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { type Clock, type Log, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -156,8 +155,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     if (here.kind !== 'done' || here.state !== 'stopped' || !current()) return outcome;
     const there = await findMovedExternally(deps, id, node, current);
     if (!current()) return undefined;
-    if (there !== undefined) return { type: 'found-elsewhere', node: there };
-    return { ...outcome, outside: outcome.reason.includes(MOVED_AWAY) };
+    return there === undefined ? outcome : { type: 'found-elsewhere', node: there };
   }
 
   /** Stops a migrating service on both nodes. The source first: then it sends nothing to the target any more. */

@@ -122,6 +122,8 @@ export type TreeResult =
       readonly stopNeeded: boolean;
       /** The order was dropped or overtaken before it began. */
       readonly dropped: boolean;
+      /** See OperationResult. */
+      readonly movedAway?: true;
     };
 
 export interface ProbeResult {
@@ -130,6 +132,8 @@ export interface ProbeResult {
   readonly reason: string;
   /** With `may-run`: see MonitorResult.migrating. */
   readonly migrating?: true;
+  /** With `may-run`: the service runs, and its last stop failed. */
+  readonly stillRuns?: true;
 }
 
 export type LocalEvent =

@@ -18,9 +18,6 @@ import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from 
 import { probeTree } from './tree-probe.ts';
 import { startTree, stopTree } from './tree-runner.ts';
 
-/** Reason for `may-run` when a service runs after a failed stop: `running` would have it stopped again and again. */
-export const STILL_RUNS = 'it runs, and its last stop failed';
-
 /** A service on this node. */
 export interface Local {
   readonly id: string;
@@ -285,8 +282,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
       'may-run': 'found-unclear',
     } as const;
     step(service, findings[result.state]);
+    // Reporting `running` after a failed stop would make the coordinator repeat the stop forever.
     return result.state === 'running' && service.phase === 'stuck'
-      ? { state: 'may-run', reason: STILL_RUNS }
+      ? { state: 'may-run', reason: 'it runs, and its last stop failed', stillRuns: true }
       : result;
   }
 

@@ -71,7 +71,10 @@ export async function stopAll(
   let first: TreeResult = { ok: true };
   for (const resource of resources) {
     const result = await stopResource(deps, resource, work);
-    if (!result.ok && first.ok) first = failed(resource, 'stop', result.reason);
+    if (result.ok) continue;
+    // A resource that may run outside the cluster takes precedence, because fencing this node would not stop it.
+    if (result.movedAway) first = { ...failed(resource, 'stop', result.reason), movedAway: true };
+    else if (first.ok) first = failed(resource, 'stop', result.reason);
   }
   return first;
 }
@@ -85,7 +88,9 @@ async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work
     look.status === 'unknown' && deps.runner.untouched.explains(work.service, resource.id, once);
   if (refused && (await isDown(deps, resource, work))) return { ok: true };
   const again = await runReported(deps, 'stop', resource, work);
-  return again.ok ? again : { ...again, reason: `${again.reason} (tried twice)` };
+  if (again.ok) return again;
+  const worst = once.movedAway ? once : again;
+  return { ...worst, reason: `${worst.reason} (tried twice)` };
 }
 
 /**
@@ -126,7 +131,11 @@ async function runReported(
   return result;
 }
 
-function failed(resource: ResourceConfig, op: 'start' | 'stop', reason: string): TreeResult {
+function failed(
+  resource: ResourceConfig,
+  op: 'start' | 'stop',
+  reason: string,
+): Extract<TreeResult, { ok: false }> {
   return { ok: false, reason: wordsOf(resource, op, reason), stopNeeded: true, dropped: false };
 }
 

@@ -189,6 +189,7 @@ describe('a stop', () => {
     expect(await daemon.probe(WEB)).toEqual({
       state: 'may-run',
       reason: 'it runs, and its last stop failed',
+      stillRuns: true,
     });
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
     expect(daemon.localState(WEB)).toBe('stopped');

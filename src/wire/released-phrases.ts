@@ -1,0 +1,28 @@
+/**
+ * Releases up to eb1dfd59 have no fields for two facts that safety depends on. They put a phrase into the reason of a reply, and
+ * their coordinator searches for it. This module translates in both directions, so that no other code depends on the wording.
+ */
+
+/** Frozen: released daemons match these strings. */
+const MOVED_AWAY = 'was migrated to another host, and not by Picket';
+const STILL_RUNS = 'it runs, and its last stop failed';
+
+interface Facts {
+  readonly reason: string;
+  readonly movedAway?: boolean | null;
+  readonly stillRuns?: boolean | null;
+}
+
+/** Returns a reason from which a released coordinator can read the facts. */
+export function writeReason({ reason, movedAway, stillRuns }: Facts): string {
+  if (stillRuns) return STILL_RUNS;
+  return movedAway && !reason.includes(MOVED_AWAY) ? `${reason} (the guest ${MOVED_AWAY})` : reason;
+}
+
+/** Reads the facts from the fields, or from the reason if a released member sent the reply. */
+export function readFacts({ reason, movedAway, stillRuns }: Facts): { movedAway?: true; stillRuns?: true } {
+  return {
+    ...((movedAway || reason.includes(MOVED_AWAY)) && { movedAway: true }),
+    ...((stillRuns || reason === STILL_RUNS) && { stillRuns: true }),
+  };
+}
