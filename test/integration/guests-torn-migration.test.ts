@@ -1,0 +1,122 @@
+/** The network fails during a live migration between real libvirts, at each step of their protocol. */
+import { describe, expect, test } from 'vitest';
+import type { GuestHosts } from '#test/lab/guest-hosts.ts';
+import { cutMigrationAt, MIGRATION_PHASES, type MigrationPhase } from '#test/lab/migration-cut.ts';
+import { until } from '#test/lab/until.ts';
+import { thorough } from '#test/thorough.ts';
+import { migrate, other } from './guest-deaths.ts';
+import { freshGuestHosts } from './guest-story.ts';
+
+async function state(hosts: GuestHosts, node: string): Promise<string> {
+  const { code, stdout } = await hosts.libvirt.virsh(node, 'domstate', '--reason', 'g1');
+  return code === 0 ? stdout.trim() : 'shut off (undefined)';
+}
+
+function reaches(hosts: GuestHosts, node: string, expected: RegExp): Promise<true> {
+  const check = async () => (expected.test(await state(hosts, node)) ? true : undefined);
+  return until(`g1 to be ${expected} on ${node}`, check, 90_000);
+}
+
+/** Asserts that exactly one copy is left, on the node that Picket reports, and returns that node. */
+async function onlyCopy(hosts: GuestHosts): Promise<string> {
+  await hosts.neverTwice();
+  await hosts.started('g1', undefined, 120_000);
+  const owner = (await hosts.status('n2').catch(() => hosts.status('n1'))).services[0]?.owner ?? '';
+  await hosts.guest('g1').ticks();
+  expect(await state(hosts, owner)).toMatch(/^running/);
+  if (await hosts.lab.alive(other(owner))) expect(await state(hosts, other(owner))).toMatch(/^shut off/);
+  await hosts.neverTwice();
+  return owner;
+}
+
+/** Where the guest must run afterwards. Before the target has been contacted, the migration is retried on the other network. */
+const OWNER: Partial<Record<MigrationPhase, string>> = {
+  connect: 'n2',
+  memory: 'n1',
+  'finish-request': 'n1',
+  'finish-reply': 'n1',
+  disconnect: 'n2',
+};
+
+describe('a live migration', () => {
+  const story = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
+
+  test.for(thorough ? MIGRATION_PHASES : (['finish-reply', 'disconnect'] as const))(
+    'that is cut at %s leaves one copy, which was not restarted',
+    async (phase) => {
+      const { hosts } = story;
+      await hosts.guest('g1').ticks();
+      const cut = await cutMigrationAt(hosts.lab, phase);
+      await migrate(await hosts.control('n1'), 'n2');
+      expect(await cut.happened()).toBe(true);
+      const owner = await onlyCopy(hosts);
+      expect(owner).toBe(OWNER[phase] ?? owner);
+      expect(await hosts.boots('g1')).toBe(1);
+      await cut.heal();
+      expect(await migrate(await hosts.control('n1'), other(owner))).toBe('SUCCESS');
+      expect(await onlyCopy(hosts)).toBe(other(owner));
+    },
+  );
+
+  test('never resumes the copy on the target if the source ran on and then died', async () => {
+    const { hosts } = story;
+    await hosts.guest('g1').ticks();
+    await cutMigrationAt(hosts.lab, 'finish-reply');
+    void migrate(await hosts.control('n2'), 'n2');
+    await reaches(hosts, 'n1', /^running \(migration canceled\)/);
+    await hosts.guest('g1').ticks();
+    await hosts.lab.setBootDelay('n1', 'never');
+    await hosts.lab.powerOff('n1');
+    await hosts.started('g1', 'n2', 120_000);
+    expect(await onlyCopy(hosts)).toBe('n2');
+    expect(await state(hosts, 'n2')).toBe('running (booted)');
+  });
+
+  test('leaves a guest paused that an operator has paused', async () => {
+    const { hosts } = story;
+    await hosts.guest('g1').ticks();
+    await hosts.libvirt.virsh('n1', 'suspend', 'g1');
+    expect(await migrate(await hosts.control('n1'), 'n2')).toBe('SUCCESS');
+    expect([await state(hosts, 'n1'), await state(hosts, 'n2')]).toEqual([
+      'shut off (migrated)',
+      'paused (user)',
+    ]);
+    await hosts.libvirt.virsh('n2', 'resume', 'g1');
+    expect(await onlyCopy(hosts)).toBe('n2');
+    expect(await hosts.boots('g1')).toBe(1);
+  });
+});
+
+describe('with postcopy="yes", a migration that converges without post-copy', () => {
+  const story = freshGuestHosts({ g1: { home: 'n1', fill: 8, attributes: { postcopy: 'yes' } } });
+
+  test('leaves one copy when the reply to Finish is lost', async () => {
+    const { hosts } = story;
+    await hosts.guest('g1').ticks();
+    const cut = await cutMigrationAt(hosts.lab, 'finish-reply');
+    await migrate(await hosts.control('n1'), 'n2');
+    expect(await cut.happened()).toBe(true);
+    expect(await onlyCopy(hosts)).toBe('n1');
+    expect(await hosts.boots('g1')).toBe(1);
+  });
+});
+
+describe('a post-copy migration', () => {
+  const attributes = { postcopy: 'yes', migrate_bandwidth: '4', migrate_timeout: '8s' };
+  const story = freshGuestHosts({ g1: { home: 'n1', fill: 32, attributes } });
+
+  test.for(thorough ? (['memory', 'finish-reply'] as const) : (['finish-reply'] as const))(
+    'that is cut at %s never resumes the source',
+    async (phase) => {
+      const { hosts } = story;
+      await hosts.guest('g1').ticks();
+      void migrate(await hosts.control('n1'), 'n2');
+      await reaches(hosts, 'n2', /^running \(post-copy\)/);
+      const cut = await cutMigrationAt(hosts.lab, phase);
+      await onlyCopy(hosts);
+      expect(await cut.happened()).toBe(true);
+      // A guest that lost part of its memory has to boot again.
+      expect(await hosts.boots('g1')).toBe(phase === 'memory' ? 2 : 1);
+    },
+  );
+});
