@@ -94,8 +94,8 @@ export interface ReplicaState {
 
 /**
  * Live migration of a resource. The cluster calls `prepare` on the target, then `migrate` on the source, and then
- * `monitor` on both to find out which runs it, whatever the first two answered. A copy that waits for its memory, or is
- * paused for the switch, is `unknown` to `monitor`: it may run, or vanish. A stop ends it.
+ * `monitor` on both to find out which runs it, whatever the first two answered. The resource arrives paused. Until the source
+ * reports a `handover` and the cluster calls `control` on the target, that copy is `unknown` to `monitor`, and a stop destroys it.
  */
 export interface Migration {
   /** Checks, on the target, that it can take the resource and has what it needs for that. Touches nothing that runs. */
@@ -106,9 +106,17 @@ export interface Migration {
     target: MigrationTarget,
     progress: (progress: MigrationProgress) => void,
   ): Promise<OperationResult>;
+  /** Pauses or resumes the resource on this host. Runs concurrently with other operations. */
+  control(operation: Operation, action: GuestAction): Promise<OperationResult>;
   /** Deadline of one `migrate`. */
   readonly timeout: (attributes: Readonly<Record<string, string>>) => Millis;
 }
+
+/** `resume` and `keep-paused` accept a copy that has arrived. `pause` halts a second copy. */
+export type GuestAction = 'resume' | 'keep-paused' | 'pause';
+
+/** The state that a guest had before its migration, and must have on the target. */
+export type Handover = 'running' | 'paused';
 
 export interface MigrationTarget {
   readonly nodeName: string;
@@ -201,6 +209,8 @@ export interface Operation {
   readonly unseen?: boolean;
   /** With `probe`: where the resource was to migrate from here. */
   readonly leftFor?: MigrationTarget;
+  /** False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself. */
+  readonly coordinatorResumes?: boolean;
 }
 
 export type OperationResult =
@@ -239,6 +249,8 @@ export interface MonitorResult {
   readonly migrating?: true;
   /** With `not-running`: the resource left this host by a migration. */
   readonly migrated?: true;
+  /** With `not-running`: proof that the resource has not run here since the target of its migration received it. */
+  readonly handover?: Handover;
 }
 
 export interface AgentRegistry {

@@ -20,6 +20,7 @@ import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { includesMember, sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import type { Membership } from '#src/membership/membership.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
@@ -114,6 +115,13 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     async order(view, node, service, operation, target) {
       const member = view.members.find((one) => one.id === node);
       if (member === undefined) return { kind: 'unknown', reason: `node ${node} is no member` };
+      // The first release closes the session when it receives an unknown operation.
+      if (
+        operation === 'pause' &&
+        node !== self.id &&
+        !hasAbility(deps.membership().peer(node), 'controls-guests')
+      )
+        return { kind: 'unknown', reason: `node ${node} runs a release that cannot pause guests` };
       await deps.membership().stallCheck.confirmed();
       const { activeView, version } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view is over' };

@@ -6,6 +6,8 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalEvent, LocalServices } from '#src/resources/node/local-types.ts';
@@ -18,12 +20,13 @@ export function createNodeServices(
   services: () => readonly ServiceConfig[],
   reported: (event: LocalEvent) => void,
   {
-    ledger,
+    membership,
     ...about
-  }: { readonly ledger: () => Ledger } & Required<
+  }: { readonly membership: () => Membership } & Required<
     Pick<LocalDeps, 'mayMend' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'>
   >,
 ): LocalServices {
+  const ledger = (): Ledger => membership().agreement.ledger;
   const local = createLocalServices({
     registry: discreetAgents(agents, configManager),
     ports,
@@ -40,6 +43,10 @@ export function createNodeServices(
     reported,
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
     isUnmanaged: (service) => isUnmanaged(ledger(), service),
+    coordinatorResumes: () =>
+      (membership().agreement.activeView?.members ?? []).every(
+        ({ id }) => id === self.id || hasAbility(membership().peer(id), 'controls-guests'),
+      ),
     ...about,
   });
   return withoutOthersInstances(local, (id) => {

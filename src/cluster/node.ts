@@ -120,7 +120,7 @@ export class Node implements ClusterControl {
       (event) => this.#localEvent(event),
       {
         mayMend: (service) => this.#orderExecutor.mayMend(service),
-        ledger: () => this.#membership.agreement.ledger,
+        membership: () => this.#membership,
         forbidsGroundwork: () => this.#quorum.forbidsGroundwork(),
         groundworkChanged: () => this.#watches.readinessChanged(),
         needsReset: (why) => this.#restrict.reboots.needsReset(why),

@@ -73,6 +73,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
   },
   start: { ...flagged(196, { '--force-boot': 8 }), inactiveOnly: true },
   resume: plain(28),
+  suspend: plain(34),
   destroy: plain(12),
   shutdown: {
     procedure: 258,

@@ -36,9 +36,10 @@ export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full';
 /**
  * How an operation goes. `post-copy`: a migrated guest goes on at the target before all of its memory is there.
  * `no-cancel`: as under Xen, a migration takes long, nobody can cancel it, and both hosts say nothing of the guest.
+ * `torn`: the target receives the whole guest, but its reply is lost, so the source resumes.
  * `withdrawn`, of a monitor: the kernel has given the file system up, and only a reset of the host mends that.
  */
-export type Manner = 'ok' | 'fail' | 'hang' | 'slow' | 'post-copy' | 'no-cancel' | 'withdrawn';
+export type Manner = 'ok' | 'fail' | 'hang' | 'slow' | 'post-copy' | 'no-cancel' | 'torn' | 'withdrawn';
 
 export type Action =
   /** Power and daemons. */

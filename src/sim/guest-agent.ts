@@ -16,13 +16,15 @@ export const guestAgent: Agent = {
     async migrate(operation, { nodeName }, progress) {
       progress({ percent: 0, words: 'begins' });
       const timeout = operation.timeout - 2 * ABORT_MS;
-      const moved = await change({ ...operation, timeout }, 'migrate', nodeName);
+      const moved = await change({ ...operation, timeout }, 'migrate-paused', nodeName);
       // The migration goes on between the hosts even if nobody waits for it any more, so it has to be aborted.
       if (!moved.ok && (moved.timedOut || operation.cancel.aborted))
         await change(aborting(operation), 'abort');
       if (moved.ok) progress({ percent: 100, words: 'done' });
       return moved;
     },
+    // A second running copy already breaks S1, so the simulator has nothing to pause.
+    control: async (operation, action) => (action === 'resume' ? change(operation, 'resume') : { ok: true }),
     timeout: () => MIGRATION_MS,
   },
 };

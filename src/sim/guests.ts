@@ -1,7 +1,7 @@
 /**
  * Guests of a simulated world: services of the type `simguest`, which can go to another host while they run. As with
- * libvirt, a migration that has begun goes on between the hosts, whoever asked for it; the copy on the target is paused
- * until the switch, and vanishes some seconds after its source was lost.
+ * libvirt, a migration that has begun continues between the hosts, whoever asked for it. An incomplete copy on the target
+ * vanishes some seconds after its source was lost. A complete one stays, even if the source never learns that and resumes.
  */
 
 import type { Manner } from './action.ts';
@@ -26,8 +26,8 @@ export interface GuestParts {
   readonly hosts: () => readonly GuestHost[];
   /** Whether one host reaches the other now. */
   readonly reaches: (from: number, to: number) => boolean;
-  /** Moves what is active of the guest to the other node. */
-  readonly move: (guest: Guest, to: number) => void;
+  /** The guest runs on the other node from now on, whatever becomes of it on its own. */
+  readonly runOn: (guest: Guest, to: number) => void;
   /** The guest does not run on its node any more. */
   readonly die: (guest: Guest) => void;
   /** Whether the disks of a guest can be written on that node. */
@@ -50,7 +50,12 @@ export interface Guests {
   isBusy(service: string, node: number): boolean;
   /** The guest runs elsewhere, and needs the memory that is still on this node. */
   isNeeded(service: string, node: number): boolean;
-  migrate(run: Run, guest: Guest, target: string, manner: Manner): void;
+  /** The guest's last migration from the node succeeded, and the node has not booted since. */
+  hasLeft(service: string, node: number): boolean;
+  /** `paused`: the guest is to wait on the target until it is resumed. */
+  migrate(run: Run, guest: Guest, target: string, manner: Manner, paused: boolean): void;
+  /** Resumes a complete copy on that node, if there is one. */
+  resume(service: string, node: number): void;
   /** Aborts the migration from the guest's node. */
   abort(run: Run, guest: Guest): void;
   /** The guest was ended on that node, copies included. */
@@ -69,11 +74,20 @@ interface Job {
   readonly guest: Guest;
   readonly to: number;
   readonly manner: Manner;
+  readonly paused: boolean;
   /** Ends the command that began the migration, which may be gone. */
   readonly exit: (code: number, words: string) => void;
   over: boolean;
   /** The guest was switched by post-copy, and its memory is on both hosts: it is lost with either. */
   split: boolean;
+}
+
+/** A guest on a node that does not execute it. */
+interface Copy {
+  /** Set when all memory has arrived: where it came from. */
+  readonly of?: Guest;
+  /** The source has run since, so this memory no longer matches the disks. */
+  readonly stale?: boolean;
 }
 
 const SHORTEST_MS = 300;
@@ -88,13 +102,14 @@ const CORPSE_MS = 6_700;
 /** Time until a source notices that its target is gone. */
 const KEEPALIVE_MS = 1_000;
 const STILL_MS = 200;
-/** Chance that a cut comes at the very moment of the switch: the target runs, and the source does not know. */
-const SPLIT_SWITCH = 0.3;
+/** Chance that a cut comes at the very moment of the switch: the target is complete, and the source does not know. */
+const SPLIT_SWITCH = 0.5;
 
 export function createGuests(parts: GuestParts): Guests {
   const { timeline, dice, invariants, witness } = parts;
   const jobs = new Map<string, Job>();
-  const copies = new Map<string, object>();
+  const copies = new Map<string, Copy>();
+  const left = new Set<string>();
   const keyOf = (service: string, node: number): string => `${service}@${node}`;
 
   function host(id: number): GuestHost | undefined {
@@ -107,11 +122,16 @@ export function createGuests(parts: GuestParts): Guests {
     job.exit(code, words);
   }
 
-  function switchOver(job: Job): void {
-    const { guest, to } = job;
+  function runOn(guest: Guest, to: number): void {
     copies.delete(keyOf(guest.service, to));
-    parts.move(guest, to);
+    parts.runOn(guest, to);
     witness.switched(guest.service, guest.node, to);
+  }
+
+  /** The target has all it needs. Post-copy cannot wait there paused. */
+  function arrive({ guest, to, paused, manner }: Job, stale: boolean): void {
+    if (paused && manner !== 'post-copy') copies.set(keyOf(guest.service, to), { of: guest, stale });
+    else runOn(guest, to);
   }
 
   /** Ends a guest during post-copy: what is left of it on both hosts never runs again. */
@@ -150,6 +170,19 @@ export function createGuests(parts: GuestParts): Guests {
     });
   }
 
+  /** The source gets no reply from the target. It resumes the guest, unless it has switched to post-copy. */
+  function tear(job: Job): void {
+    const { guest, manner } = job;
+    if (manner !== 'torn' && !dice.chance(SPLIT_SWITCH)) leaveCorpse(job);
+    else if (manner !== 'post-copy') arrive(job, true);
+    else {
+      parts.die(guest);
+      copies.set(keyOf(guest.service, guest.node), {});
+      arrive(job, false);
+    }
+    end(job, 1, 'No route to host');
+  }
+
   function finish(job: Job): void {
     if (job.over) return;
     const { service, resource, node: from } = job.guest;
@@ -164,26 +197,25 @@ export function createGuests(parts: GuestParts): Guests {
       endSplit(job, together);
       return;
     }
-    if (!together) {
-      if (!dice.chance(SPLIT_SWITCH)) {
-        leaveCorpse(job);
-        end(job, 1, 'No route to host');
-        return;
-      }
-    } else if (job.manner === 'fail') {
+    if (!together || job.manner === 'torn') {
+      tear(job);
+      return;
+    }
+    if (job.manner === 'fail') {
       breakOff(job, 'internal error: qemu unexpectedly closed the monitor');
       return;
     }
-    switchOver(job);
-    if (together && job.manner === 'post-copy') {
+    parts.die(job.guest);
+    arrive(job, false);
+    if (job.manner === 'post-copy') {
       job.split = true;
       copies.set(keyOf(service, from), {});
       timeline.after(FOLLOWS_MS, () => finish(job));
       return;
     }
-    if (together) invariants.proven(service, from, resource);
-    else copies.set(keyOf(service, from), {});
-    end(job, together ? 0 : 1, together ? '' : 'No route to host');
+    invariants.proven(service, from, resource);
+    left.add(keyOf(service, from));
+    end(job, 0, '');
   }
 
   return {
@@ -197,8 +229,20 @@ export function createGuests(parts: GuestParts): Guests {
       const job = jobs.get(service);
       return job?.split === true && job.guest.node === node;
     },
-    migrate(run, guest, target, manner) {
+    hasLeft: (service, node) => left.has(keyOf(service, node)),
+    resume(service, node) {
+      const copy = copies.get(keyOf(service, node));
+      if (copy?.of === undefined) return;
+      if (copy.stale)
+        invariants.report(
+          'S6',
+          `${service} is resumed on node ${node} with memory that is older than its disks`,
+        );
+      runOn(copy.of, node);
+    },
+    migrate(run, guest, target, manner, paused) {
       const { service, resource, node } = guest;
+      left.delete(keyOf(service, node));
       const to = parts.hosts().find(({ name }) => name === target);
       run.after(dice.between(20, 100), () => {
         const refusal = refuse(guest, to);
@@ -206,7 +250,7 @@ export function createGuests(parts: GuestParts): Guests {
         invariants.comes(service, node, to.id, resource);
         copies.set(keyOf(service, to.id), {});
         const exit: Job['exit'] = (code, words) => run.exit(code, '', words);
-        const job: Job = { guest, to: to.id, manner, exit, over: false, split: false };
+        const job: Job = { guest, to: to.id, manner, paused, exit, over: false, split: false };
         jobs.set(service, job);
         if (manner === 'hang') return;
         const takes = dice.between(SHORTEST_MS, LONGEST_MS) + (manner === 'slow' ? SLOW_MS : 0);
@@ -241,7 +285,8 @@ export function createGuests(parts: GuestParts): Guests {
         if (from === node) leaveCorpse(job);
         else timeline.after(KEEPALIVE_MS, () => job.exit(1, 'End of file while reading data'));
       }
-      for (const key of copies.keys()) if (key.endsWith(`@${node}`)) copies.delete(key);
+      for (const known of [copies, left])
+        for (const key of known.keys()) if (key.endsWith(`@${node}`)) known.delete(key);
     },
   };
 

@@ -58,7 +58,7 @@ export interface ServiceWitness {
 }
 
 /** Makes the guests of that world; `acts` are for them alone. */
-export type MakeGuests = (acts: Pick<GuestParts, 'move' | 'die'>) => Guests;
+export type MakeGuests = (acts: Pick<GuestParts, 'runOn' | 'die'>) => Guests;
 
 /** What QEMU says of a device that is Secondary. */
 export const READ_ONLY = 'Could not open the disk: Read-only file system';
@@ -70,10 +70,13 @@ const BUSY = 3;
 /** Exit code of any look at what only a reset mends, and of its stop. */
 const WITHDRAWN = 4;
 const GIVEN_UP = 'the kernel has given it up: only a reset mends that';
+/** Output of a monitor on the source of a successful migration. */
+const HAS_LEFT = 'migrated';
 const BUSY_MS = 200;
 /** Additional time of a slow operation, within the agents' deadlines. */
 const SLOW_MS = 4_000;
 const SLOW_LOOK_MS = 2_000;
+const RESUME_MS = 5;
 
 /** `ids`: names of the resources of each service. */
 export function createServiceWorld(
@@ -100,15 +103,14 @@ export function createServiceWorld(
     if (before !== after) witness.activeChanged(service, node, after);
   }
 
-  /** Moves a guest, which goes on as it was started, whatever cluster.xml says meanwhile. */
-  function move({ service, resource, node }: Guest, to: number): void {
+  /** A migrated guest keeps the attributes that it was started with, whatever cluster.xml says meanwhile. */
+  function runOn({ service, resource, node }: Guest, to: number): void {
     attributes.set(`${service}@${to}/${resource}`, attributes.get(`${service}@${node}/${resource}`) ?? '');
-    setActive(service, node, false, resource);
     setActive(service, to, true, resource);
   }
 
   const guests = makeGuests({
-    move,
+    runOn,
     die: ({ service, resource, node }) => setActive(service, node, false, resource),
   });
 
@@ -191,6 +193,13 @@ export function createServiceWorld(
     });
   }
 
+  function resume(run: Run, service: string, node: number): void {
+    run.after(RESUME_MS, () => {
+      guests.resume(service, node);
+      run.exit(0);
+    });
+  }
+
   function isWithdrawn(service: string, node: number, resource: string): boolean {
     return (
       of(service, node, resource).monitor === 'withdrawn' && invariants.isActive(service, node, resource)
@@ -220,7 +229,7 @@ export function createServiceWorld(
       const here = invariants.isActive(service, node, resource);
       if (!here && !starting.get(`${service}@${node}/${resource}`))
         invariants.proven(service, node, resource);
-      run.exit(here ? 0 : NOT_RUNNING);
+      run.exit(here ? 0 : NOT_RUNNING, !here && guests.hasLeft(service, node) ? HAS_LEFT : '');
     });
   }
 
@@ -237,7 +246,8 @@ export function createServiceWorld(
       for (const resource of known.get(service) ?? []) {
         if (!invariants.isActive(service, node, resource)) continue;
         invariants.comes(service, node, to, resource);
-        move({ service, resource, node }, to);
+        setActive(service, node, false, resource);
+        runOn({ service, resource, node }, to);
         invariants.proven(service, node, resource);
       }
       witness.movedByHand(service, to);
@@ -262,8 +272,15 @@ export function createServiceWorld(
       if (op === 'monitor') look(run, service, node, resource);
       else if (op === 'start') settled(run, service, node, () => start(run, service, node, resource));
       else if (op === 'prepare') run.after(dice.between(5, 50), () => run.exit(0));
-      else if (op === 'migrate')
-        guests.migrate(run, guest, target, of(service, node, resource).migrate ?? 'ok');
+      else if (op === 'migrate' || op === 'migrate-paused')
+        guests.migrate(
+          run,
+          guest,
+          target,
+          of(service, node, resource).migrate ?? 'ok',
+          op === 'migrate-paused',
+        );
+      else if (op === 'resume') resume(run, service, node);
       else if (op === 'abort') guests.abort(run, guest);
       else settled(run, service, node, () => stop(run, service, node, resource));
     },
@@ -294,7 +311,12 @@ export const simAgent: Agent = {
   async monitor(operation) {
     const outcome = await call(operation, 'monitor');
     if (outcome.kind !== 'exited') return { status: 'unknown', reason: outcome.kind };
-    if (outcome.code === NOT_RUNNING) return { status: 'not-running', reason: '' };
+    if (outcome.code === NOT_RUNNING)
+      return {
+        status: 'not-running',
+        reason: '',
+        ...(outcome.stdout === HAS_LEFT && { handover: 'running' }),
+      };
     if (outcome.code === BUSY) return { status: 'unknown', reason: outcome.stderr, migrating: true };
     if (outcome.code === WITHDRAWN) return { status: 'failed', reason: outcome.stderr, needsReset: true };
     return outcome.code === 0
@@ -325,7 +347,7 @@ function call(
 /** `target`: the name of the host to which a guest migrates. `program`: the one that does it. */
 export async function change(
   operation: Operation,
-  op: 'start' | 'stop' | 'prepare' | 'migrate' | 'abort',
+  op: 'start' | 'stop' | 'prepare' | 'migrate' | 'migrate-paused' | 'resume' | 'abort',
   target?: string,
   program?: string,
 ): Promise<OperationResult> {

@@ -65,6 +65,7 @@ function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
       migration: {
         prepare: (operation) => migration.prepare(named(operation)),
         migrate: (operation, target, progress) => migration.migrate(named(operation), target, progress),
+        control: (operation, action) => migration.control(named(operation), action),
         timeout: real.migration?.timeout ?? migration.timeout,
       },
     }),

@@ -7,9 +7,10 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'refuses-unknown',
   undefined,
   'short-first-turn',
+  'controls-guests',
 ];
 
-export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown', 'short-first-turn'];
+export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown', 'short-first-turn', 'controls-guests'];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {
   return abilities.map((ability) => ABILITIES.indexOf(ability));

@@ -38,7 +38,10 @@ export type Operation =
   | 'convalesce'
   | 'lend'
   | 'prepare'
-  | 'migrate';
+  | 'migrate'
+  | 'resume'
+  | 'keep-paused'
+  | 'pause';
 
 /** Names of the operations in frames: those of the first release. */
 const OPERATION_NAMES: Readonly<Record<Operation, string>> = {
@@ -52,6 +55,9 @@ const OPERATION_NAMES: Readonly<Record<Operation, string>> = {
   lend: 'lend',
   prepare: 'prepare',
   migrate: 'migrate',
+  resume: 'resume',
+  'keep-paused': 'keep-paused',
+  pause: 'pause',
 };
 
 export function writeOperation(operation: Operation): string {

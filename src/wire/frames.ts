@@ -117,6 +117,8 @@ export type Reply =
       readonly movedAway?: true;
       /** With `may-run`: the service runs, and its last stop failed. */
       readonly stillRuns?: true;
+      /** With `stopped`, on the source of a successful migration: the state to restore on the target. */
+      readonly handover?: 'running' | 'paused';
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
@@ -319,6 +321,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
   }
   if (wire.performed) {
     const reason = wire.performed.reason ?? '';
+    const { handover } = wire.performed;
     return {
       type: 'performed',
       epoch: readEpoch(wire.performed.epoch),
@@ -326,6 +329,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       reason,
       state: readState(wire.performed.state),
       ...(wire.performed.migrating && { migrating: true }),
+      ...((handover === 'running' || handover === 'paused') && { handover }),
       ...readFacts({ ...wire.performed, reason }),
     };
   }

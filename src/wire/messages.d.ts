@@ -836,7 +836,10 @@ export namespace picket {
         REFUSES_UNKNOWN = 1,
 
         /** SHORT_FIRST_TURN value */
-        SHORT_FIRST_TURN = 3
+        SHORT_FIRST_TURN = 3,
+
+        /** CONTROLS_GUESTS value */
+        CONTROLS_GUESTS = 4
     }
 
     /**
@@ -1563,6 +1566,9 @@ export namespace picket {
         /** Performed stillRuns. */
         stillRuns: boolean;
 
+        /** Performed handover. */
+        handover: string;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1607,6 +1613,9 @@ export namespace picket {
 
             /** Performed stillRuns */
             stillRuns?: (boolean|null);
+
+            /** Performed handover */
+            handover?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -2211,12 +2211,14 @@ export const picket = $root.picket = (() => {
      * @property {number} NONE=0 NONE value
      * @property {number} REFUSES_UNKNOWN=1 REFUSES_UNKNOWN value
      * @property {number} SHORT_FIRST_TURN=3 SHORT_FIRST_TURN value
+     * @property {number} CONTROLS_GUESTS=4 CONTROLS_GUESTS value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
         values[valuesById[0] = "NONE"] = 0;
         values[valuesById[1] = "REFUSES_UNKNOWN"] = 1;
         values[valuesById[3] = "SHORT_FIRST_TURN"] = 3;
+        values[valuesById[4] = "CONTROLS_GUESTS"] = 4;
         return values;
     })();
 
@@ -3949,6 +3951,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [migrating] Performed migrating
          * @property {boolean|null} [movedAway] Performed movedAway
          * @property {boolean|null} [stillRuns] Performed stillRuns
+         * @property {string|null} [handover] Performed handover
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4037,6 +4040,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.stillRuns = false;
 
         /**
+         * Performed handover.
+         * @member {string} handover
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.handover = "";
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4066,6 +4077,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.movedAway);
             if (message.stillRuns != null && $Object.hasOwnProperty.call(message, "stillRuns") && message.stillRuns !== false)
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.stillRuns);
+            if (message.handover != null && $Object.hasOwnProperty.call(message, "handover") && message.handover !== "")
+                writer.uint32(/* id 8, wireType 2 =*/66).string(message.handover);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4168,6 +4181,15 @@ export const picket = $root.picket = (() => {
                             message.stillRuns = value;
                         else
                             delete message.stillRuns;
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.handover = value;
+                        else
+                            delete message.handover;
                         continue;
                     }
                 }

@@ -73,9 +73,9 @@ export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restar
 
 /**
  * Ability that not every version has. `refuses-unknown`: requests that it does not know cost no session.
- * `short-first-turn`: see fencing/race.ts.
+ * `short-first-turn`: see fencing/race.ts. `controls-guests`: pauses and resumes guests on request.
  */
-export type Ability = 'refuses-unknown' | 'short-first-turn';
+export type Ability = 'refuses-unknown' | 'short-first-turn' | 'controls-guests';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

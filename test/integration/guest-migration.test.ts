@@ -61,7 +61,7 @@ it.skipIf(missing)('goes to and fro, and its counter never goes back', async () 
     expect(await prepare(to)).toEqual({ ok: true });
     const { migrate } = bed.agent(from).migration;
     expect(await migrate(await operation(from), bed.target(to), () => {})).toEqual({ ok: true });
-    expect([await state(from), await state(to)]).toEqual(['shut off (migrated)', 'running (migrated)']);
+    expect([await state(from), await state(to)]).toEqual(['shut off (migrated)', 'running (unpaused)']);
     expect(await bed.agent(from).monitor(await operation(from), 0)).toMatchObject({ status: 'not-running' });
     expect(await bed.agent(to).monitor(await operation(to), 10)).toMatchObject({ status: 'running' });
     await guest.ticks();
@@ -256,7 +256,7 @@ it.skipIf(missing)('takes the next address when nobody answers at the first', as
   const target = { nodeName: 'n2', addresses: ['::1', ...bed.target('n2').addresses] };
   const { migrate } = bed.agent('n1').migration;
   expect(await migrate(await operation('n1'), target, () => {})).toEqual({ ok: true });
-  expect(await state('n2')).toBe('running (migrated)');
+  expect(await state('n2')).toBe('running (unpaused)');
 });
 
 it.skipIf(missing)('when the source dies in the middle, what it leaves is not the guest', async () => {

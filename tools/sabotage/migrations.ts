@@ -91,6 +91,28 @@ export const MIGRATIONS: readonly Sabotage[] = [
     scenario: 'switch-that-the-source-does-not-notice',
   },
   {
+    name: 'arrives-running',
+    what: 'A migrated guest starts running on the target before its source is proven gone.',
+    rules: ['S1'],
+    patches: [{ file: 'sim/guest-agent.ts', find: "'migrate-paused'", replace: "'migrate'" }],
+    seeds: 20,
+    scenario: 'source-resumes-after-a-lost-reply',
+  },
+  {
+    name: 'resumed-without-handover',
+    what: 'The copy on the target is resumed whenever the source is stopped, even if the source ran in the meantime.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/services/migration-runner.ts',
+        find: 'source.handover === undefined) return;',
+        replace: "source.state !== 'stopped') return;\n  await perform(target, service, 'resume');",
+      },
+    ],
+    seeds: 20,
+    scenario: 'source-resumes-and-crashes',
+  },
+  {
     name: 'stopped-on-one-side',
     what: 'A service that migrates is stopped at its source alone.',
     rules: ['S1', 'S2'],

@@ -85,7 +85,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'postcopy',
-    'When half of `migrate_timeout` is over, the guest goes on at the target and its memory follows. It can not be cancelled then, and is lost if either host dies meanwhile.',
+    'If the migration has not finished after half of `migrate_timeout`, it is repeated in post-copy mode: the guest runs on the target while its memory follows. That cannot be canceled, and the guest has to boot again if either host or the network fails meanwhile.',
     { type: 'boolean', default: 'no', ...LIVE },
   ),
   attribute(

@@ -33,11 +33,6 @@ export interface Driver {
   readonly asksInside: boolean;
   /** Whether guests are the hypervisor's, with their memory, and no processes of the host. */
   readonly ownsGuests: boolean;
-  /**
-   * Whether a guest that has migrated stands still on the target until it is let go there. Otherwise, a driver that loses
-   * the other host in the last moment lets its own copy go on, too.
-   */
-  readonly arrivesPaused: boolean;
 }
 
 const QEMU: Driver = {
@@ -49,7 +44,6 @@ const QEMU: Driver = {
   forcesBoot: true,
   asksInside: true,
   ownsGuests: false,
-  arrivesPaused: false,
 };
 
 const XEN: Driver = {
@@ -69,7 +63,6 @@ const XEN: Driver = {
   forcesBoot: false,
   asksInside: false,
   ownsGuests: true,
-  arrivesPaused: true,
 };
 
 /** Driver behind a URI, as far as it is known. Others are called like QEMU's, but for what only QEMU has. */

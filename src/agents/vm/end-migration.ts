@@ -78,7 +78,7 @@ const ON_ITS_WAY: MigrationEnd = {
  * Whether the guest executes on the target already. libvirt refuses to cancel a migration for several reasons under one
  * number, but the guest's state tells this one.
  */
-function isFollowed(sight: Sight): boolean {
+export function isFollowed(sight: Sight): boolean {
   return (
     sight.kind === 'known' && sight.domain.state === 'paused' && sight.domain.reason.startsWith('post-copy')
   );

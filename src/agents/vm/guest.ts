@@ -8,6 +8,7 @@ import type { Operation } from '../agent.ts';
 import { isAmbiguous } from './attributes.ts';
 import { type DomainKind, type GuestState, kindOf, stateText } from './domain-state.ts';
 import { type Driver, driverOf } from './driver.ts';
+import { readHandoverNote } from './handover-note.ts';
 import { isBusy } from './job-info.ts';
 import { hypervisorUri } from './settings.ts';
 
@@ -53,7 +54,7 @@ export async function openGuest(operation: Operation): Promise<Guest> {
       if (left() <= 0 && silence !== undefined) return { kind: 'silent', words: silence, missing: false };
       const sight = driver.finalStates ? await lookOnce(guest) : await lookClosely(guest);
       silence = sight.kind === 'silent' ? sight.words : undefined;
-      return sight;
+      return markUnaccepted(operation, sight);
     },
     call: (args, limit = QUERY_MS, input) =>
       callVirsh(operation, uri, args, Math.min(limit, left()), undefined, input),
@@ -62,9 +63,25 @@ export async function openGuest(operation: Operation): Promise<Guest> {
   return guest;
 }
 
+/** Whether this host has the guest itself, running or paused by an operator. */
+export function isHere(sight: Sight): boolean {
+  return sight.kind === 'known' && ['running', 'suspended'].includes(kindOf(sight.domain));
+}
+
 /** URI of the guest's libvirt. */
 export async function connectionOf({ resource, ports }: Operation): Promise<string> {
   return hypervisorUri(resource.attributes) ?? hostUri(ports.files);
+}
+
+/**
+ * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the source may
+ * have continued to run, so nothing may resume it.
+ */
+async function markUnaccepted(operation: Operation, sight: Sight): Promise<Sight> {
+  if (sight.kind !== 'known' || sight.domain.state !== 'paused') return sight;
+  if (!['suspended', 'held'].includes(kindOf(sight.domain))) return sight;
+  const isCopy = (await readHandoverNote(operation))?.role === 'target';
+  return isCopy ? { kind: 'known', domain: { ...sight.domain, kind: 'copy' } } : sight;
 }
 
 async function lookOnce(guest: Guest): Promise<Sight> {

@@ -32,27 +32,30 @@ export function routesTo(
     .map((host) => ({ uri: driver.uriOf(settings.transport, host), data: dataTo(host, settings) }));
 }
 
+/**
+ * A post-copy migration cannot arrive paused. It is safe once it has switched, because libvirt never resumes the source after
+ * that. This bandwidth, in MiB/s, keeps it from completing before the switch.
+ */
+const BEFORE_SWITCH = '1';
+
 /** The arguments behind `virsh --connect URI`. The definition goes along and stays on both hosts. */
 export function migrateArguments(
   name: string,
   { uri, data }: Route,
   settings: MigrationSettings,
-  { arrivesPaused }: Driver,
 ): readonly string[] {
   const { pause, tunnelled, unsafe, bandwidthMiB, postcopy, autoConverge } = settings;
+  const limit = (option: string): string[] =>
+    bandwidthMiB === undefined ? [] : [option, String(bandwidthMiB)];
   return [
     ...['migrate', '--p2p', '--persistent'],
     ...(pause ? [] : ['--live']),
-    ...(arrivesPaused ? ['--suspend'] : []),
     ...(tunnelled ? ['--tunnelled'] : []),
     ...(unsafe ? ['--unsafe'] : []),
     ...(!pause && autoConverge ? ['--auto-converge'] : []),
-    ...(!pause && postcopy ? ['--postcopy'] : []),
-    ...(bandwidthMiB === undefined ? [] : ['--bandwidth', String(bandwidthMiB)]),
-    // Post-copy has its own limit: none, unless it is given.
-    ...(!pause && postcopy && bandwidthMiB !== undefined
-      ? ['--postcopy-bandwidth', String(bandwidthMiB)]
-      : []),
+    ...(postcopy
+      ? ['--postcopy', '--bandwidth', BEFORE_SWITCH, ...limit('--postcopy-bandwidth')]
+      : ['--suspend', ...limit('--bandwidth')]),
     ...['--domain', name, '--desturi', uri],
     ...(data === undefined ? [] : ['--migrateuri', data]),
   ];

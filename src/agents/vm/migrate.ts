@@ -1,17 +1,23 @@
-/** Migrates a guest away from here. Whatever the result, the cluster looks at both nodes to find out where it runs. */
+/**
+ * Migrates a guest away from this host. Whatever the result, the coordinator probes both nodes to find out where it runs.
+ *
+ * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the complete
+ * guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
+ */
 import type { Millis } from '#src/host/ports.ts';
-import { callVirsh } from '#src/libvirt/virsh.ts';
+import { isAbsent } from '#src/libvirt/refusal.ts';
+import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
 import type { MigrationProgress, MigrationTarget, Operation, OperationResult } from '../agent.ts';
 import { kindOf, stateText } from './domain-state.ts';
-import { type Guest, openGuest } from './guest.ts';
+import { endMigration, uncancelled } from './end-migration.ts';
+import { type Guest, isHere, openGuest } from './guest.ts';
+import { writeHandoverNote } from './handover-note.ts';
 import { type Route, routesTo } from './migrate-command.ts';
 import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts';
 import { failed, outOfTime } from './results.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
-
-const LET_GO_MS: Millis = 10_000;
 
 export function migrationTimeout(attributes: Readonly<Record<string, string>>): Millis {
   return migrateTimeout(attributes) + ABORT_MS;
@@ -23,56 +29,85 @@ export async function migrateGuest(
   progress: (progress: MigrationProgress) => void,
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const settings = migrationSettings(operation.resource.attributes, guest.driver);
   const sight = await guest.look();
   if (sight.kind === 'silent') return failed(sight.words);
   if (sight.kind === 'absent') return failed('libvirt knows no such guest here');
-  if (!['running', 'suspended'].includes(kindOf(sight.domain)))
-    return failed(`the guest does not run here: ${stateText(sight.domain)}`);
-  let result: OperationResult = failed(`${target.nodeName} has no address`);
-  const routes = routesTo(target, settings, guest.driver);
-  for (const route of routes) {
-    const end = await runMigration(guest, route, settings, progress);
-    result = resultOf(end);
-    if (result.ok && guest.driver.arrivesPaused) {
-      const why = await letGo(guest, target);
-      if (why !== undefined) return failed(why);
-    }
-    if (route === routes.at(-1) || !(await isOutOfReach(guest, route, end))) break;
+  if (!isHere(sight)) return failed(`the guest does not run here: ${stateText(sight.domain)}`);
+  const state = kindOf(sight.domain) === 'running' ? 'running' : 'paused';
+  await writeHandoverNote(operation, { role: 'source', guest: state });
+  const result = await transfer(guest, target, state === 'running', progress);
+  if (!result.ok) {
+    if (!result.timedOut) await clearStalePause(guest);
+    return result;
   }
-  if (!result.ok && !result.timedOut) await clearStalePause(guest);
-  return result;
+  // libvirt also reports success when it fails to destroy the source.
+  const steady = await uncancelled(guest);
+  const after = await steady.look();
+  if (after.kind === 'silent' || (after.kind === 'known' && kindOf(after.domain) !== 'off')) return result;
+  await writeHandoverNote(operation, { role: 'source', guest: state, gone: true });
+  const why =
+    operation.coordinatorResumes || state === 'paused' ? undefined : await resumeOnTarget(steady, target);
+  return why === undefined ? result : failed(why);
 }
 
-/** Whether the target was not reached, so that nothing has begun and another route may lead there. */
+/** Tries the routes in turn. libvirt refuses post-copy for a guest that is to arrive paused, so post-copy is a second attempt. */
+async function transfer(
+  guest: Guest,
+  target: MigrationTarget,
+  isRunning: boolean,
+  progress: (progress: MigrationProgress) => void,
+): Promise<OperationResult> {
+  const settings = migrationSettings(guest.operation.resource.attributes, guest.driver);
+  const postcopy = settings.postcopy && !settings.pause && isRunning;
+  const precopy = { ...settings, postcopy: false, timeout: settings.timeout / (postcopy ? 2 : 1) };
+  const routes = routesTo(target, settings, guest.driver);
+  for (const [index, route] of routes.entries()) {
+    const end = await runMigration(guest, route, precopy, progress);
+    if (postcopy && end.tooSlow && (await mayRetry(guest, route)))
+      return resultOf(await runMigration(guest, route, settings, progress));
+    const next = routes[index + 1];
+    if (next === undefined || !(await isOutOfReach(guest, route, end)) || !(await mayRetry(guest, next)))
+      return resultOf(end);
+  }
+  return failed(`${target.nodeName} has no address`);
+}
+
+/** Whether the attempt failed because the target was unreachable, so that another route may work. */
 async function isOutOfReach(
   guest: Guest,
   route: Route,
   { answer, ended, hasSent }: JobEnd,
 ): Promise<boolean> {
-  if (answer.kind !== 'refused' || ended !== undefined) return false;
-  // libvirt has no number of its own for that.
+  if (answer.kind !== 'refused' || ended !== undefined || hasSent) return false;
+  // libvirt has no error number for this case.
   if (isUnreached(answer.stderr)) return true;
-  // Without progress nobody knows whether anything has begun.
-  if (!guest.driver.tellsProgress || hasSent || guest.cancelled()) return false;
-  return !(await answers(guest, route));
+  return guest.driver.tellsProgress && !guest.cancelled() && !(await answers(guest, route));
+}
+
+/** Asks both hosts. An error message does not prove that the previous attempt left nothing on the target. */
+async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
+  if (guest.cancelled() || (await endMigration(guest)) !== 'none' || !isHere(await guest.look()))
+    return false;
+  const there = await callVirsh(guest.operation, uri, ['domstate', '--reason', guest.name], QUERY_MS);
+  if (there.kind === 'refused') return isAbsent(there);
+  return there.kind === 'done' && there.state !== undefined && kindOf(there.state) === 'off';
 }
 
 /**
- * Lets a guest go on that has arrived at its target and stands still there. Only once it is off here: a driver that loses the
- * target in the last moment lets it go on at the source. Returns why it could not.
+ * Resumes the guest through the target's libvirt, while the cluster has members of a release that cannot do so on request.
+ * The guest must be off on this host. Returns the reason if the target is unreachable.
  */
-export async function letGo(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
+export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
   const { driver, operation } = guest;
   const settings = migrationSettings(operation.resource.attributes, driver);
   let why = `${target.nodeName} has no address`;
   for (const { uri } of routesTo(target, settings, driver)) {
-    const answer = await callVirsh(operation, uri, ['resume', guest.name], Math.min(LET_GO_MS, guest.left()));
-    // A refusal: the guest is not there any more, or not paused.
+    const answer = await callVirsh(operation, uri, ['resume', guest.name], Math.min(QUERY_MS, guest.left()));
+    // A refusal means that the guest is gone or already running.
     if (answer.kind !== 'silent') return undefined;
     why = answer.words;
   }
-  return `the guest stands still on ${target.nodeName}, whose libvirt does not answer: ${why}`;
+  return `the guest is paused on ${target.nodeName}, whose libvirt does not answer: ${why}`;
 }
 
 function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {

@@ -3,7 +3,7 @@ import { type Millis, pause } from '#src/host/ports.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { MigrationProgress } from '../agent.ts';
 import { durationText } from '../attributes.ts';
-import { endMigration, type MigrationEnd, uncancelled } from './end-migration.ts';
+import { endMigration, isFollowed, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';
 import { migrateArguments, type Route } from './migrate-command.ts';
@@ -18,6 +18,9 @@ const QUIET_MS: Millis = 10_000;
 const ANSWER_MS: Millis = 10_000;
 /** Time from the end of a job to virsh's answer. */
 const LAST_WORD_MS: Millis = 2_000;
+/** Time for the switch to post-copy, which includes starting QEMU on the target. */
+const SWITCH_MS: Millis = 30_000;
+const SWITCH_RETRY_MS: Millis = 200;
 
 export interface JobEnd {
   readonly answer: Answer;
@@ -27,8 +30,11 @@ export interface JobEnd {
   readonly goesOn: string | undefined;
   /** Whether memory has gone to the target. */
   readonly hasSent: boolean;
+  /** The migration was canceled because it reached its time limit. */
+  readonly tooSlow?: boolean;
 }
 
+/** With `settings.postcopy`, switches to post-copy as early as possible. */
 export async function runMigration(
   guest: Guest,
   route: Route,
@@ -38,11 +44,14 @@ export async function runMigration(
   const { cancel, ports } = guest.operation;
   const { clock } = ports;
   const begun = clock.now();
-  const limit = Math.min(settings.timeout, Math.max(guest.left() - ABORT_MS, guest.left() / 2));
+  const limit = Math.min(
+    settings.postcopy ? SWITCH_MS : settings.timeout,
+    Math.max(guest.left() - ABORT_MS, guest.left() / 2),
+  );
   const steady = await uncancelled(guest);
   const giveUp = new AbortController();
   const over = new AbortController();
-  const args = migrateArguments(guest.name, route, settings, guest.driver);
+  const args = migrateArguments(guest.name, route, settings);
   const job = callVirsh(steady.operation, guest.uri, args, guest.left(), giveUp.signal);
   void job.then(() => over.abort());
   const watch = watchJob(steady, route, over.signal);
@@ -56,14 +65,12 @@ export async function runMigration(
     if (switched) return undefined;
     if (watch.silence() !== undefined) return watch.silence();
     if (clock.now() - begun < limit) return undefined;
+    if (settings.postcopy) return `it did not switch to post-copy within ${durationText(limit)}`;
     return `it was not finished within ${durationText(limit)}: the guest may change its memory faster than it can be sent`;
   }
 
   while (!over.signal.aborted) {
-    // The switch comes before the check of the time limit: on a host under load both may be due. libvirt refuses it
-    // while no memory is on its way.
-    if (settings.postcopy && !switched && !cancel.aborted && clock.now() - begun >= limit / 2)
-      switched = await switchOver(steady);
+    if (settings.postcopy && !switched && !cancel.aborted) switched = await switchOver(steady);
     const ended = over.signal.aborted ? undefined : reasonToEnd();
     if (ended !== undefined) {
       const how: MigrationEnd = switched ? 'post-copy' : await endMigration(steady);
@@ -72,14 +79,15 @@ export async function runMigration(
       if (!switched || cancel.aborted) {
         if (how === 'none') await pause(clock, LAST_WORD_MS, over.signal);
         giveUp.abort();
-        return { answer: await job, ended, goesOn: wordsOf(how), hasSent: watch.hasSent() };
+        const tooSlow = !cancel.aborted && watch.silence() === undefined;
+        return { answer: await job, ended, goesOn: wordsOf(how), hasSent: watch.hasSent(), tooSlow };
       }
     }
     const { percent, words } = watch.progress();
     progress({ percent, words: switched ? `goes on at the target, its memory follows: ${words}` : words });
     // A cancellation that can't be carried out is no reason to look all the time.
     const wakes = guest.driver.cancels ? [over.signal, cancel] : [over.signal];
-    await pause(clock, TELL_MS, AbortSignal.any(wakes));
+    await pause(clock, settings.postcopy && !switched ? SWITCH_RETRY_MS : TELL_MS, AbortSignal.any(wakes));
   }
   const answer = await job;
   const follows = switched && answer.kind === 'silent';
@@ -87,10 +95,13 @@ export async function runMigration(
   return { answer, ended: undefined, goesOn, hasSent: watch.hasSent() };
 }
 
-/** Switches the migration to post-copy. Also true without an answer in time: the call may still have its effect. */
+/**
+ * Requests post-copy, and returns whether the guest's state confirms the switch. The reply proves nothing: after a canceled
+ * migration, QEMU accepts a request that comes too early and then forgets it.
+ */
 async function switchOver(guest: Guest): Promise<boolean> {
-  const answer = await guest.call(['migrate-postcopy', guest.name]);
-  return answer.kind === 'done' || (answer.kind === 'silent' && answer.late);
+  await guest.call(['migrate-postcopy', guest.name]);
+  return isFollowed(await guest.look());
 }
 
 function wordsOf(end: MigrationEnd): string | undefined {

@@ -7,8 +7,9 @@ import type { MonitorResult, Operation } from '../agent.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
-import { type Guest, openGuest, type Sight } from './guest.ts';
-import { letGo } from './migrate.ts';
+import { type Guest, isHere, openGuest, type Sight } from './guest.ts';
+import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
+import { resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -33,10 +34,9 @@ export async function monitorGuest(operation: Operation, depth: number): Promise
     sight = await guest.look();
     result = await judge(guest, sight);
   }
-  if (operation.leftFor !== undefined && result.migrated && guest.driver.arrivesPaused) {
-    const why = await letGo(guest, operation.leftFor);
-    if (why !== undefined) return { status: 'unknown', reason: why };
-  }
+  if (operation.probe === true && result.status === 'not-running') return withHandover(guest, result);
+  if (operation.probe === true && isHere(sight) && result.status !== 'unknown')
+    await removeHandoverNote(operation);
   if (result.status !== 'running' || depth < DEEP || sight.kind !== 'known') return result;
   return (
     (await askXen(guest)) ??
@@ -45,6 +45,19 @@ export async function monitorGuest(operation: Operation, depth: number): Promise
     (await askAgent(guest)) ??
     result
   );
+}
+
+/** Adds the proof that a migration from this host succeeded. A guest that is off for any other reason may have run since. */
+async function withHandover(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
+  const { coordinatorResumes, leftFor } = guest.operation;
+  const note = await readHandoverNote(guest.operation);
+  const source = note?.role === 'source' ? note : undefined;
+  if (!result.migrated && !source?.gone) return result;
+  if (source !== undefined && coordinatorResumes) return { ...result, handover: source.guest };
+  // Earlier releases leave no note. Their guests arrive paused only under Xen, which cannot migrate a paused guest.
+  const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
+  const why = isWaiting && leftFor !== undefined ? await resumeOnTarget(guest, leftFor) : undefined;
+  return why === undefined ? result : { status: 'unknown', reason: why };
 }
 
 /** Whether another look may soon say more: libvirt may be about to start, or to be done with the guest. */
@@ -60,7 +73,7 @@ function isBusy(sight: Sight): boolean {
 async function judge(guest: Guest, sight: Sight): Promise<MonitorResult> {
   switch (sight.kind) {
     case 'known':
-      if (guest.operation.probe === true && kindOf(sight.domain) === 'running') return judgeStaying(guest);
+      if (guest.operation.probe === true && isHere(sight)) return judgeStaying(guest);
       return doubted(guest, judgeKnown(guest, sight.domain));
     case 'absent':
       return doubted(guest, { status: 'not-running', reason: 'libvirt knows no such guest' });

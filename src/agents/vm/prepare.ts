@@ -7,6 +7,7 @@ import { xenMemory } from '#src/libvirt/xl.ts';
 import { findDefinition } from './definition.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { type Guest, lookPatiently, openGuest } from './guest.ts';
+import { removeHandoverNote, writeHandoverNote } from './handover-note.ts';
 import { failed } from './results.ts';
 import { guestSettings } from './settings.ts';
 
@@ -23,7 +24,12 @@ const XEN_SPARE_PART = 64;
 export async function prepareGuest(operation: Operation): Promise<OperationResult> {
   const guest = await openGuest(operation);
   const why = (await freeTheName(guest)) ?? (await lacksMemory(guest));
-  return why === undefined ? { ok: true } : failed(why);
+  if (why !== undefined) return failed(why);
+  // A source of an earlier release never confirms a handover, so a guest that an operator paused would be destroyed.
+  await (operation.coordinatorResumes
+    ? writeHandoverNote(operation, { role: 'target' })
+    : removeHandoverNote(operation));
+  return { ok: true };
 }
 
 /** Makes sure that nothing of the guest is here. Only a copy that executes nothing is ended. */

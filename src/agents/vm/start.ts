@@ -6,6 +6,7 @@ import { defineGuest } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type Guest, lookPatiently, openGuest, type Sight } from './guest.ts';
+import { removeHandoverNote } from './handover-note.ts';
 import { failed, outOfTime } from './results.ts';
 import { restoreGuest } from './saved-guest.ts';
 import { guestSettings } from './settings.ts';
@@ -25,6 +26,7 @@ export async function startGuest(operation: Operation): Promise<OperationResult>
   const first = await staying(guest, await lookPatiently(guest, LIBVIRT_MS));
   const sight = typeof first === 'string' ? first : await cleared(guest, first);
   if (typeof sight === 'string') return failed(sight);
+  await removeHandoverNote(operation);
   if (!isRunning(sight)) {
     const why =
       (await strayGuest(guest)) ??

@@ -4,6 +4,7 @@ import { failedByHost } from '#src/agents/outcome-messages.ts';
 import type { Agent, AgentTiming, Operation } from '../agent.ts';
 import { durationOf } from '../attributes.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
+import { controlGuest } from './control.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
@@ -51,6 +52,7 @@ export function createVmAgent(): Agent {
         await residents.forget(operation);
         return failedByHost(() => migrateGuest(operation, target, progress));
       },
+      control: (operation, action) => failedByHost(() => controlGuest(operation, action)),
       timeout: migrationTimeout,
     },
     timingOf: async (operation) => timingOf(operation),

@@ -1,7 +1,7 @@
 /** Duties of this node as coordinator of one view: fences lost nodes, then runs the services. Dropped with the view. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterRpc, Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
 import type { CommandResult } from '#src/cluster/api/commands.ts';
 import type { EventFields } from '#src/cluster/api/event-log.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
@@ -32,6 +32,7 @@ import { publishedTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
+import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -65,12 +66,7 @@ export interface CoordinatorDeps {
   readonly agents: AgentRegistry;
   readonly submit: Submit;
   /** Sends an order to a member about a service there; `target`: of a migration. */
-  readonly perform: (
-    node: NodeId,
-    service: string,
-    operation: 'start' | 'stop' | 'probe' | 'convalesce' | 'lend' | 'prepare' | 'migrate',
-    target?: NodeId,
-  ) => Promise<Performed>;
+  readonly perform: Perform;
   /** Reports why a migration does not end yet, for status. */
   readonly saidOnTheWay: (service: string, words: string) => void;
   readonly powerOn: FenceControllerDeps['powerOn'];

@@ -22,6 +22,7 @@ import { mayRunOn, newEntry, wantsStart } from '#src/resources/rules/service-rec
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleaning } from './clean-up.ts';
+import { pauseDuplicates } from './duplicates.ts';
 import type { Perform } from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
@@ -107,6 +108,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   const entries = new Map<string, ServiceEntry>();
   const stored = new Map<string, Promise<boolean>>();
   const forgotten = new Set<string>();
+  const halting = new Set<string>();
+  const reportedPauses = new Set<string>();
   let stopped = false;
   let timer: Cancel = () => {};
   let review: Cancel | undefined;
@@ -171,6 +174,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     const ordered = result.refusal === undefined ? RESTRICTS[event.type] : undefined;
     // The command has looked on all members, or the operator has confirmed it for those that can't tell.
     if (event.type === 'disable' && result.accepted && needsCleaning(entry)) runner.dropDoubts(id);
+    if (event.type !== 'copy-paused') haltSecondCopies(id, result.entry);
     if (result.entry === entry && ordered === undefined) return result;
     entries.set(id, result.entry);
     index().set(id, result.entry);
@@ -185,6 +189,19 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       for (const order of result.orders) runner.carryOut(id, order, number);
     });
     return result;
+  }
+
+  /** Any event for a guest in `error` may mean that it runs twice. This does not wait for the ledger, nor for a thaw. */
+  function haltSecondCopies(id: string, { state, owner }: ServiceEntry): void {
+    if (state !== 'error' || halting.has(id) || !is(id, deps.canMoveExternally)) return;
+    halting.add(id);
+    const paused = (node: NodeId, kept: NodeId): void => {
+      const key = `${id} ${node} ${index().entry(id)?.since}`;
+      if (stopped || reportedPauses.has(key) || index().find(id) === undefined) return;
+      reportedPauses.add(key);
+      apply(id, { type: 'copy-paused', node, kept });
+    };
+    void pauseDuplicates({ ...deps, paused }, id, owner).then(() => halting.delete(id));
   }
 
   /**
@@ -232,6 +249,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       for (const { id } of index().services) {
         const entry = index().entry(id);
         if (entry === undefined) continue;
+        haltSecondCopies(id, entry);
         const order = pendingOrder(entry);
         if (order !== undefined && deps.members.has(order.node))
           runner.carryOut(id, order, runner.announce(id));

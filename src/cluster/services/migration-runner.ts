@@ -7,13 +7,14 @@ import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
 import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
+import type { Operation } from '#src/wire/frame-types.ts';
 import { judgeMigration } from './migration-verdict.ts';
 
 /** Has a node carry out an operation on a service. `target`: the node to which a `migrate` goes. */
 export type Perform = (
   node: NodeId,
   service: string,
-  operation: 'start' | 'stop' | 'probe' | 'lend' | 'prepare' | 'migrate',
+  operation: Operation,
   target?: NodeId,
 ) => Promise<Performed>;
 
@@ -118,6 +119,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
       const here = await look(node, service);
       // Nothing was sent, so the target does not matter; it may be unable to answer for long.
       if (!begun && here?.state === 'running' && current()) return end(stayed, reason);
+      if (current()) await acceptOnTarget(perform, service, to, here);
       const there = here && current() ? await look(to, service) : undefined;
       if (!current()) return undefined;
       if (here !== undefined && there !== undefined) {
@@ -131,6 +133,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
         if (verdict.kind === 'over')
           return end(verdict.outcome === 'stayed' ? stayed : verdict.outcome, words);
         ranOnTarget = there.state === 'running';
+        // Two running copies must be confirmed and paused without delay.
+        if (ranOnTarget && here.state === 'running') wait = 0;
         // A service that still runs goes on, whatever is left on the other node.
         if (verdict.kind === 'stop')
           wait = await endCopy(service, verdict.where === 'source' ? node : to, here.state !== 'stopped');
@@ -149,6 +153,20 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     },
     judge: (service, way, current) => judge(service, way, TAKEN_OVER, current),
   };
+}
+
+/**
+ * Resumes the guest on the target if the probe of its source proves the handover. A source that is merely stopped or fenced
+ * proves nothing: it may have resumed and written to the disks after the target received the guest's memory.
+ */
+export async function acceptOnTarget(
+  perform: Perform,
+  service: string,
+  target: NodeId,
+  source: Performed | undefined,
+): Promise<void> {
+  if (source?.kind !== 'done' || source.handover === undefined) return;
+  await perform(target, service, source.handover === 'running' ? 'resume' : 'keep-paused');
 }
 
 type Look = Extract<Performed, { kind: 'done' }>;

@@ -123,6 +123,10 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         failures.delete(service);
         return local.migrate(service, target);
       }
+      case 'resume':
+      case 'keep-paused':
+      case 'pause':
+        return local.control(service, operation);
       case 'convalesce':
         return local.convalesce(service);
       case 'stop-changed':
@@ -193,6 +197,9 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         return mine && entry.state === 'migrating' && entry.migration?.to === target
           ? undefined
           : 'the ledger does not say that it migrates from here to that node';
+      case 'resume':
+      case 'keep-paused':
+        return entry?.migration?.to === self ? undefined : 'the ledger has no migration of it to this node';
       default:
         return undefined;
     }

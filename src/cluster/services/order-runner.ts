@@ -8,7 +8,7 @@ import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { type Clock, type Log, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
-import { createMigrationRunner, type Perform } from './migration-runner.ts';
+import { acceptOnTarget, createMigrationRunner, type Perform } from './migration-runner.ts';
 import { findMovedExternally } from './moved-externally.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
@@ -167,6 +167,10 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
   ): Promise<ServiceEvent | undefined> {
     const here = await outcomeOf(id, { type: 'stop', node }, current);
     if (here === undefined) return undefined;
+    // A guest that has already arrived must run in order to shut down cleanly.
+    const source = await deps.perform(node, id, 'probe');
+    if (current()) await acceptOnTarget(deps.perform, id, to, source);
+    if (!current()) return undefined;
     const there = await outcomeOf(id, { type: 'stop', node: to }, current);
     if (there === undefined) return undefined;
     if (here.type !== 'stopped' || there.type !== 'stop-failed') return here;

@@ -57,6 +57,7 @@ function withCleanText(agent: Agent, cleaner: (operation: Operation) => Clean): 
         ...migration,
         prepare: (operation) => ask(operation, (quiet) => migration.prepare(quiet)),
         migrate: (operation, ...rest) => ask(operation, (quiet) => migration.migrate(quiet, ...rest)),
+        control: (operation, action) => ask(operation, (quiet) => migration.control(quiet, action)),
       },
     }),
   };

@@ -6,7 +6,7 @@ import { createGroundwork } from './groundwork.ts';
 import { type HostObjection, hostObjections, stillApplies } from './host-objections.ts';
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
-import { lendBeneath } from './migration.ts';
+import { controlGuests, lendBeneath } from './migration.ts';
 import { createMonitoring, degradedText } from './monitoring.ts';
 import { createJournal } from './operation-journal.ts';
 import { createPerformer, type Local, step } from './order-performer.ts';
@@ -101,7 +101,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   }
 
   async function carryOut(service: Local, order: Order): Promise<void> {
-    const release = await slots.acquire(order.kind === 'stop');
+    // A migrated guest stays paused until it is located, so that must not wait behind other migrations.
+    const release = order.kind === 'locate' ? () => {} : await slots.acquire(order.kind === 'stop');
     const problem = await order.noted;
     // The order was dropped while it waited: its promise has been resolved and its turn is over.
     if (order.state === 'dropped') return release();
@@ -147,6 +148,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
         deps.reported({ type: 'migrating', service: id, target: target.nodeName, percent, words });
       return (await order(id, 'migrate', { target, progress })) as TreeResult;
     },
+    control: (id, action) => controlGuests(runner, local(id).active ?? configured.get(id), action),
     breakOff: (id) => locals.get(id)?.orders.breakOff('nobody waits for the migration any more'),
     probeAsOrdered: async (id) => (await order(id, 'probe')) as ProbeResult,
     locate: async (id, target) => {

@@ -1,5 +1,12 @@
 /** Interface to the services on this node, and the events they report. Implemented by local-services.ts. */
-import type { AgentRegistry, MigrationProgress, MigrationTarget, Unready } from '#src/agents/agent.ts';
+import type {
+  AgentRegistry,
+  GuestAction,
+  Handover,
+  MigrationProgress,
+  MigrationTarget,
+  Unready,
+} from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Clock, Commands, Files, Log, Millis } from '#src/host/ports.ts';
 import type { LocalState, ServicePart } from '#src/resources/service-entry.ts';
@@ -53,6 +60,8 @@ export interface LocalServices {
    * tell where it runs. A stop interrupts it. Never rejects.
    */
   migrate(serviceId: string, target: MigrationTarget): Promise<TreeResult>;
+  /** Pauses or resumes the guests of the service immediately, without waiting for other operations. Never rejects. */
+  control(serviceId: string, action: GuestAction): Promise<TreeResult>;
   /** Only ends the monitoring. A running service is `may-run` then, and the configuration of its start is forgotten. */
   release(serviceId: string): void;
   /** State of the service that this node can confirm right now. */
@@ -134,6 +143,8 @@ export interface ProbeResult {
   readonly migrating?: true;
   /** With `may-run`: the service runs, and its last stop failed. */
   readonly stillRuns?: true;
+  /** With `stopped`: see MonitorResult.handover. */
+  readonly handover?: Handover;
 }
 
 export type LocalEvent =
@@ -206,6 +217,8 @@ export interface LocalDeps {
   readonly forbidsGroundwork?: () => string | undefined;
   /** Called when something else speaks against a service here than before: see LocalServices.groundwork. */
   readonly groundworkChanged?: () => void;
+  /** See Operation.coordinatorResumes. Always, unless given. */
+  readonly coordinatorResumes?: () => boolean;
   /** Limit of services with an operation in progress; 8 by default. */
   readonly maxParallel?: () => number;
   /** Called each time an agent finds that only a reset mends this host, with the reason. */

@@ -2,7 +2,9 @@
  * This node's part in a live migration: it prepares for a service that is to arrive, or sends away one that runs here.
  * Neither tells where the service runs in the end: for that, both nodes are looked at.
  */
+import type { GuestAction } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';
@@ -125,6 +127,18 @@ export async function lendBeneath(
     if (!lent.ok) return failed(`${resource.id}: ${lent.reason}`);
   }
   return { ok: true };
+}
+
+/** Applies the action to every guest of the service, even if it fails for one of them. */
+export async function controlGuests(
+  runner: Pick<ResourceRunner, 'control'>,
+  config: ServiceConfig | undefined,
+  action: GuestAction,
+): Promise<TreeResult> {
+  if (config === undefined) return failed('the configuration of this node does not have this service');
+  const results = await Promise.all(startOrder(config).map((one) => runner.control(config.id, one, action)));
+  const failure = results.find((result) => !result.ok);
+  return failure === undefined ? { ok: true } : failed(failure.reason);
 }
 
 function failed(reason: string): TreeResult {

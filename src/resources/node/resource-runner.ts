@@ -2,6 +2,7 @@
 import type {
   Agent,
   AgentTiming,
+  GuestAction,
   MigrationTarget,
   MonitorResult,
   Operation,
@@ -58,6 +59,8 @@ export interface ResourceRunner {
   prepare(resource: ResourceConfig, work: Work): Promise<OperationResult>;
   /** Migrates the resource away from this node. Fails for a type that can't migrate. */
   migrate(resource: ResourceConfig, work: Work, progressed: Progress): Promise<OperationResult>;
+  /** See Migration.control. Succeeds for a type that cannot migrate. */
+  control(service: string, resource: ResourceConfig, action: GuestAction): Promise<OperationResult>;
   monitor(
     resource: ResourceConfig,
     look: LookKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
@@ -76,7 +79,14 @@ export interface ResourceRunner {
 export interface RunnerDeps
   extends Pick<
     LocalDeps,
-    'registry' | 'ports' | 'log' | 'nodeName' | 'clusterName' | 'runFolder' | 'needsReset'
+    | 'registry'
+    | 'ports'
+    | 'log'
+    | 'nodeName'
+    | 'clusterName'
+    | 'runFolder'
+    | 'needsReset'
+    | 'coordinatorResumes'
   > {
   /** See Operation.unnoted. */
   readonly unnoted?: (service: string) => boolean;
@@ -108,6 +118,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       cancel,
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,
+      coordinatorResumes: deps.coordinatorResumes?.() ?? true,
     };
   }
 
@@ -230,6 +241,10 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const override = resource.actions.find(({ name }) => name === 'migrate');
       const timeout = override?.timeout ?? migration.timeout(resource.attributes);
       return perform(resource, work, timeout, (marked) => migration.migrate(marked, target, progress));
+    },
+    control: (service, resource, action) => {
+      const migration = deps.registry.find(resource.type)?.migration;
+      return unmarked(service, resource, LOOK_MS, (asked) => migration?.control(asked, action));
     },
     monitor: async (resource, look, cancel) => {
       const agent = deps.registry.find(resource.type);

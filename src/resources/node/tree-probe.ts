@@ -36,7 +36,10 @@ export async function probeTree(
   );
   const absent = ({ look }: Seen): boolean =>
     look.status === 'not-running' || (look.notInstalled === true && !options.begun);
-  if (looks.every(absent)) return { state: 'stopped', reason: '', found: [] };
+  if (looks.every(absent)) {
+    const handover = looks.find(({ look }) => look.handover)?.look.handover;
+    return { state: 'stopped', reason: '', found: [], ...(handover && { handover }) };
+  }
   const down = new Set(options.down);
   const judged = looks.filter(({ place }) => !isIn(down, place));
   const found = nearestRoots(judged.filter((seen) => !runs(seen)));

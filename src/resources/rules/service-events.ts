@@ -57,6 +57,8 @@ export type FactEvent =
     }
   /** The reports show the service running on all of these nodes. */
   | { readonly type: 'conflict'; readonly nodes: readonly number[] }
+  /** The guest ran on both nodes, and the copy on `node` was paused. */
+  | { readonly type: 'copy-paused'; readonly node: number; readonly kept: number }
   /** A node joined or died, or the configuration changed: what was tried in vain deserves another try. */
   | { readonly type: 'changed'; readonly why: string };
 

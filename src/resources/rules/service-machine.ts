@@ -289,6 +289,7 @@ export const serviceMachine = serviceSetup.createMachine({
     error: {
       on: {
         disable: { target: 'disabled', actions: [set(update.cleanedUp)] },
+        'copy-paused': { actions: [set(update.copyPaused)] },
         reported: {},
         probed: {},
       },

@@ -283,6 +283,11 @@ export function foreignRunning(entry: Context, event: EventOf<'reported' | 'prob
   return { after: undefined, why: twice([name(event, entry.owner), name(event, event.node)]) };
 }
 
+export function copyPaused(_: Context, event: EventOf<'copy-paused'>): Patch {
+  const [kept, paused] = [name(event, event.kept), name(event, event.node)];
+  return { why: `${twice([kept, paused])}; Picket paused the copy on ${paused}` };
+}
+
 export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'relocate'>): Patch {
   const target = 'target' in event ? event.target : 0;
   const byPicket = event.type === 'relocate' && event.why !== undefined;

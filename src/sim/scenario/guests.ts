@@ -16,7 +16,17 @@ const WHICH = 2;
 /** Latest time for a fault after the beginning of a migration: longer than most migrations take. */
 const MIDDLE_MS: Millis = 4_000;
 const HEALED_MS: Millis = 25_000;
-const MANNERS: readonly Manner[] = ['ok', 'ok', 'slow', 'slow', 'fail', 'hang', 'post-copy', 'no-cancel'];
+const MANNERS: readonly Manner[] = [
+  'ok',
+  'ok',
+  'slow',
+  'slow',
+  'fail',
+  'hang',
+  'post-copy',
+  'no-cancel',
+  'torn',
+];
 
 function isAbout(seed: number): boolean {
   return seed % ONE_OF === WHICH;

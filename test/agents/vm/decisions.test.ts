@@ -91,25 +91,25 @@ describe('ways to a target', () => {
   const line = (attributes: Attributes, driver = QEMU): string => {
     const settings = migrationSettings({ migrate_transport: 'tcp', ...attributes }, driver);
     const [route] = routesTo(target, settings, driver);
-    return route === undefined ? '' : migrateArguments('g', route, settings, driver).join(' ');
+    return route === undefined ? '' : migrateArguments('g', route, settings).join(' ');
   };
 
   it('become a line for virsh', () => {
     const end = '--domain g --desturi qemu+tcp://10.0.0.2/system';
     expect(line({})).toBe(
-      `migrate --p2p --persistent --live --auto-converge ${end} --migrateuri tcp://10.0.0.2`,
+      `migrate --p2p --persistent --live --auto-converge --suspend ${end} --migrateuri tcp://10.0.0.2`,
     );
-    expect(line({ migrate: 'pause', postcopy: 'yes' })).toBe(
-      `migrate --p2p --persistent ${end} --migrateuri tcp://10.0.0.2`,
+    expect(line({ migrate: 'pause' })).toBe(
+      `migrate --p2p --persistent --suspend ${end} --migrateuri tcp://10.0.0.2`,
     );
     expect(line({ tunnelled: '1', migrate_unsafe: '1', migrate_bandwidth: '50', auto_converge: 'no' })).toBe(
-      `migrate --p2p --persistent --live --tunnelled --unsafe --bandwidth 50 ${end}`,
+      `migrate --p2p --persistent --live --tunnelled --unsafe --suspend --bandwidth 50 ${end}`,
     );
     expect(line({ migrate_options: '--unsafe --tunnelled --compressed' })).toBe(
-      `migrate --p2p --persistent --live --tunnelled --unsafe --auto-converge ${end}`,
+      `migrate --p2p --persistent --live --tunnelled --unsafe --auto-converge --suspend ${end}`,
     );
     expect(line({ postcopy: '1', migrate_bandwidth: '50' })).toBe(
-      `migrate --p2p --persistent --live --auto-converge --postcopy --bandwidth 50 --postcopy-bandwidth 50 ${end} --migrateuri tcp://10.0.0.2`,
+      `migrate --p2p --persistent --live --auto-converge --postcopy --bandwidth 1 --postcopy-bandwidth 50 ${end} --migrateuri tcp://10.0.0.2`,
     );
     // Xen refuses a migration with an option that it lacks.
     const all = { migrate_unsafe: '1', migrate_bandwidth: '50', postcopy: '1', auto_converge: '1' };

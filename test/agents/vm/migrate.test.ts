@@ -4,6 +4,7 @@ import type { MigrationProgress } from '#src/agents/agent.ts';
 import { LATE, type Play, play, type Reply, type Script, SILENCE } from './play.ts';
 
 const RUNS = 'running (booted)';
+const OFF = 'shut off (migrated)';
 const NO_JOB = 'Job type:         None        \n';
 const JOB = 'Job type:         Unbounded   \nOperation:        Outgoing migration\n';
 const SENDING = `${JOB}Data processed:   6.500 MiB\nData remaining:   62.000 MiB\nData total:       68.500 MiB\n`;
@@ -52,8 +53,19 @@ describe('the target', () => {
       timedOut: false,
       reason: expect.stringMatching(words),
     });
-    const second = play({ domstate: [RUNS], migrate: [{ error }, ''] });
+    const second = play({ domstate: [RUNS, RUNS, OFF], domjobinfo: [NO_JOB], migrate: [{ error }, ''] });
     expect((await migrate(second)).result).toEqual({ ok: true });
+  });
+
+  it.each([
+    ['the target has a copy', [RUNS, RUNS, 'paused (user)']],
+    ['the target runs the guest', [RUNS, RUNS, 'running (migrated)']],
+    ['the target does not answer', [RUNS, RUNS, SILENCE]],
+    ['the source is still paused', [RUNS, 'paused (migrating)', OFF]],
+  ])('is not tried at its next address if %s', async (_case, domstate) => {
+    const world = play({ domstate, domjobinfo: [NO_JOB], migrate: [{ error: 'No route to host' }, ''] });
+    expect((await migrate(world)).result).toMatchObject({ ok: false });
+    expect(world.calls.filter((call) => call.startsWith('migrate '))).toHaveLength(1);
   });
 
   it('whose libvirt hangs is given up soon; the guest stays', async () => {
@@ -97,16 +109,47 @@ it('tells its progress every two seconds, however slow libvirt is, and not all t
 });
 
 describe('post-copy', () => {
-  const EARLY = {
-    error: "internal error: unable to execute QEMU command 'migrate-start-postcopy': Enable postcopy",
-  };
+  /** The first attempt never converges. The second one switches at request number `switchesAt`. */
+  function postcopy(switchesAt: number): Play {
+    let job = NO_JOB;
+    let requests = 0;
+    const afterAbort = [RUNS, OFF];
+    const script: Script = {
+      migrate: [
+        () => {
+          job = SENDING;
+          return LATE;
+        },
+      ],
+      domjobinfo: [() => job],
+      domjobabort: [
+        () => {
+          job = NO_JOB;
+          return '';
+        },
+      ],
+      'migrate-postcopy': [
+        () => {
+          requests += 1;
+          return '';
+        },
+      ],
+      domstate: [RUNS, () => afterAbort.shift() ?? (requests >= switchesAt ? 'paused (post-copy)' : RUNS)],
+    };
+    return play(script, { migrate_timeout: '10s', postcopy: 'yes' }, { timeout: 120_000 });
+  }
 
-  it('is asked for again when it came too early, and never ended after it', async () => {
-    const world = play(
-      longJob({ 'migrate-postcopy': [EARLY, EARLY, ''] }),
-      { migrate_timeout: '10s', postcopy: 'yes' },
-      { timeout: 70_000 },
-    );
+  it('is a second attempt, because the first one must arrive paused', async () => {
+    const world = postcopy(1);
+    await migrate(world);
+    const [first, second] = world.calls.filter((call) => call.startsWith('migrate '));
+    expect(first).toContain('--suspend');
+    expect(first).not.toContain('--postcopy');
+    expect(second).toContain('--postcopy --bandwidth 1 ');
+  });
+
+  it('is requested until the state of the guest confirms it, and never canceled after that', async () => {
+    const world = postcopy(3);
     const { result, told } = await migrate(world);
     expect(result).toEqual({
       ok: false,
@@ -114,20 +157,77 @@ describe('post-copy', () => {
       reason: 'the guest goes on at the target, and its memory follows',
     });
     expect(world.calls.filter((call) => call.startsWith('migrate-postcopy'))).toHaveLength(3);
-    expect(world.calls).not.toContain('domjobabort g');
+    expect(world.calls.filter((call) => call === 'domjobabort g')).toHaveLength(1);
     expect(told.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^goes on at the target/));
   });
 
-  it('comes before the end of the time where both are due', async () => {
-    // One look takes longer than the whole migration may.
-    const world = play(
-      longJob({ domstate: [RUNS], 'migrate-postcopy': [''] }),
-      { migrate_timeout: '1s', postcopy: 'yes' },
-      { timeout: 61_000 },
-    );
+  it('is canceled if it does not switch, before it can complete unpaused', async () => {
+    const { result } = await migrate(postcopy(Infinity));
+    expect(result).toMatchObject({ ok: false, reason: 'it did not switch to post-copy within 30 s' });
+  });
+});
+
+describe('the handover', () => {
+  const CURRENT = { coordinatorResumes: true } as const;
+  const probe = ({ agent, operation, during }: Play) =>
+    during(agent.monitor({ ...operation, probe: true }, 0));
+
+  it.each([
+    ['the guest has left', [RUNS, OFF], '', 'running'],
+    ['a paused guest has left', ['paused (user)', OFF], '', 'paused'],
+    ['libvirtd has restarted since the guest left', [RUNS, OFF, 'shut off (unknown)'], '', 'running'],
+    ['the guest has left and the reply was lost', [RUNS, OFF], SILENCE, 'running'],
+    [
+      'the source resumed and then crashed',
+      [RUNS, 'shut off (crashed)'],
+      { error: 'keepalive timeout' },
+      undefined,
+    ],
+    ['libvirt reported success and resumed the source', [RUNS, RUNS, 'shut off (shutdown)'], '', undefined],
+  ])('is reported correctly when %s', async (_case, domstate, reply, handover) => {
+    const world = play({ domstate, migrate: [reply] }, {}, CURRENT);
     await migrate(world);
-    expect(world.calls).toContain('migrate-postcopy g');
-    expect(world.calls).not.toContain('domjobabort g');
+    const found = await probe(world);
+    expect([found.status, found.handover]).toEqual(['not-running', handover]);
+    expect(world.calls).not.toContain('resume g');
+  });
+
+  it.each([
+    [RUNS, true],
+    ['paused (user)', false],
+  ])('is completed by the source in a half-upgraded cluster: %s', async (state, resumes) => {
+    const world = play({ domstate: [state, OFF] });
+    await migrate(world);
+    expect(await probe(world)).not.toHaveProperty('handover');
+    expect(world.calls.includes('resume g')).toBe(resumes);
+  });
+
+  async function arrived(...later: string[]): Promise<Play> {
+    const world = play({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' }, CURRENT);
+    const prepared = world.agent.migration?.prepare(world.operation);
+    expect(prepared && (await world.during(prepared))).toEqual({ ok: true });
+    return world;
+  }
+
+  it('is awaited by the target, which does not report its paused copy as running', async () => {
+    const world = await arrived();
+    expect(await probe(world)).toMatchObject({ status: 'unknown' });
+    await world.agent.migration?.control(world.operation, 'keep-paused');
+    expect(await probe(world)).toMatchObject({ status: 'degraded' });
+  });
+
+  it('is never replaced by a start: that destroys the copy and boots the guest', async () => {
+    const world = await arrived('shut off (destroyed)', RUNS);
+    expect(await world.during(world.agent.start(world.operation))).toEqual({ ok: true });
+    expect(world.calls.filter((call) => /^(destroy|resume|start)/.test(call))).toEqual([
+      'destroy g',
+      'start g --force-boot',
+    ]);
+  });
+
+  it('leaves a copy that a stop destroys in spite of no_kill', async () => {
+    const world = await arrived('shut off (destroyed)');
+    expect(await world.during(world.agent.stop(world.operation))).toEqual({ ok: true });
   });
 });
 

@@ -68,16 +68,17 @@ export function play(
     return answer.code === undefined ? refused : { ...refused, refusal: answer.code };
   }
 
-  const notes = new Set<string>();
+  const notes = new Map<string, Uint8Array>();
   const files = {
     ...ports.files,
     makeFolder: async () => undefined,
-    writeDurably: async (path: string) => void notes.add(path),
+    writeDurably: async (path: string, data: Uint8Array) => void notes.set(path, data),
     remove: async (path: string) => void notes.delete(path),
     stat: async (path: string) =>
       notes.has(path) ? { size: 0, mode: 0o600, uid: 0, kind: 'file' as const } : undefined,
     list: async () => ['1'],
-    read: async () => new TextEncoder().encode('libvirtd'),
+    read: async (path: string) =>
+      path.startsWith('/nowhere/') ? notes.get(path) : new TextEncoder().encode('libvirtd'),
   };
   const operation: Operation = {
     resource: { type: 'vm', name: 'g', attributes: { hypervisor: 'qemu', ...attributes } },

@@ -179,7 +179,7 @@ describe('a guest that has arrived', () => {
     );
 
   it('stands still there until its source is rid of it', async () => {
-    const world = xen({ domstate: [RUNS] });
+    const world = xen({ domstate: [RUNS, 'shut off (migrated)'] });
     expect(await migration(world)).toEqual({ ok: true });
     const [migrate, resume] = world.calls.filter((call) => /^(migrate|resume)/.test(call));
     expect(migrate).toContain(' --suspend ');
@@ -187,10 +187,10 @@ describe('a guest that has arrived', () => {
   });
 
   it('and whose libvirt does not let it go is told', async () => {
-    const world = xen({ domstate: [RUNS], resume: [LATE] });
+    const world = xen({ domstate: [RUNS, 'shut off (migrated)'], resume: [LATE] });
     expect(await migration(world)).toMatchObject({
       ok: false,
-      reason: expect.stringMatching(/^the guest stands still on n2, whose libvirt does not answer/),
+      reason: expect.stringMatching(/^the guest is paused on n2, whose libvirt does not answer/),
     });
   });
 

@@ -5,6 +5,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { pause } from '#src/host/ports.ts';
 import { createClock, createTimeline, type Timeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
+import type { Operation } from '#src/wire/frame-types.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
@@ -61,11 +62,7 @@ export function bench(
   /** Last operation of each service on each node: one after the other, as on a real node; a stop ends a start. */
   const last = new Map<string, { readonly kind: string; readonly done: Promise<void>; cancelled: boolean }>();
 
-  async function perform(
-    node: number,
-    service: string,
-    operation: 'start' | 'stop' | 'probe' | 'lend' | 'prepare' | 'migrate',
-  ): Promise<Performed> {
+  async function perform(node: number, service: string, operation: Operation): Promise<Performed> {
     const key = `${service}@${node}`;
     orders.push(`${operation} ${key}`);
     const before = last.get(key);

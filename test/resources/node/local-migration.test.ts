@@ -31,6 +31,7 @@ function host(more: Partial<Migration> = {}) {
       return processes.start(operation);
     },
     migration: {
+      control: async () => ({ ok: true }),
       prepare: async () => {
         calls.push('prepare');
         return { ok: true };

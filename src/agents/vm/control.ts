@@ -1,0 +1,21 @@
+/** Pauses and resumes a guest at the coordinator's request. */
+import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
+import type { GuestAction, Operation, OperationResult } from '../agent.ts';
+import { openGuest } from './guest.ts';
+import { removeHandoverNote } from './handover-note.ts';
+import { failed } from './results.ts';
+
+export async function controlGuest(operation: Operation, action: GuestAction): Promise<OperationResult> {
+  if (action !== 'keep-paused') {
+    const guest = await openGuest(operation);
+    const answer = await guest.call([action === 'pause' ? 'suspend' : 'resume', guest.name]);
+    if (action === 'pause') {
+      const isIdle =
+        answer.kind === 'done' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
+      return isIdle ? { ok: true } : failed(answer.words);
+    }
+    if (answer.kind !== 'done') return failed(answer.words);
+  }
+  await removeHandoverNote(operation);
+  return { ok: true };
+}

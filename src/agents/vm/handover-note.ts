@@ -1,0 +1,32 @@
+/**
+ * This host's role in a guest's migration. libvirt reports a copy that has arrived and never run as "paused (user)", exactly like
+ * a guest that an operator paused, so only this note can distinguish them. It outlives the daemon, but not a boot.
+ */
+import type { Handover, Operation } from '../agent.ts';
+import { instanceName } from '../instance.ts';
+
+export type HandoverNote =
+  | { readonly role: 'target' }
+  /** `guest`: its state before the migration. `gone`: the migration succeeded, and the guest was verified to be off here. */
+  | { readonly role: 'source'; readonly guest: Handover; readonly gone?: true };
+
+type Place = Pick<Operation, 'runFolder' | 'resource' | 'ports'>;
+
+export async function readHandoverNote(place: Place): Promise<HandoverNote | undefined> {
+  const data = await place.ports.files.read(pathOf(place));
+  return data && (JSON.parse(new TextDecoder().decode(data)) as HandoverNote);
+}
+
+export async function writeHandoverNote(place: Place, note: HandoverNote): Promise<void> {
+  const { files } = place.ports;
+  await files.makeFolder(`${place.runFolder}/handovers`, 0o755);
+  await files.writeDurably(pathOf(place), new TextEncoder().encode(JSON.stringify(note)));
+}
+
+export function removeHandoverNote(place: Place): Promise<void> {
+  return place.ports.files.remove(pathOf(place));
+}
+
+function pathOf({ runFolder, resource }: Place): string {
+  return `${runFolder}/handovers/${instanceName('vm:', resource.name)}`;
+}

@@ -1,0 +1,44 @@
+/**
+ * Pauses all but one copy of a guest that runs on several nodes, because every write of a second copy damages the disks.
+ * A paused copy keeps its memory, so the operator can still choose which one survives.
+ */
+import type { NodeId } from '#src/membership/types.ts';
+import type { Perform } from './migration-runner.ts';
+
+export interface DuplicatesDeps {
+  readonly perform: Perform;
+  readonly members: ReadonlySet<NodeId>;
+  /** Reports that the copy on `node` was paused in favor of the one on `kept`. */
+  readonly paused: (node: NodeId, kept: NodeId) => void;
+}
+
+/** Acts as soon as two members have reported a running copy, without waiting for the others. Never rejects. */
+export async function pauseDuplicates(
+  { perform, members, paused }: DuplicatesDeps,
+  service: string,
+  owner: NodeId,
+): Promise<void> {
+  /** Pauses one of two copies and returns the other. The owner's copy is paused only if the other one cannot be. */
+  async function keepOne(one: NodeId, other: NodeId): Promise<NodeId> {
+    const [preferred, second] = other === owner ? [other, one] : [one, other];
+    for (const [node, kept] of [
+      [second, preferred],
+      [preferred, second],
+    ] as const) {
+      const result = await perform(node, service, 'pause');
+      if (result.kind !== 'done' || !result.ok) continue;
+      paused(node, kept);
+      return kept;
+    }
+    return preferred;
+  }
+
+  let survivor: Promise<NodeId> | undefined;
+  const probes = [...members].map(async (node) => {
+    const found = await perform(node, service, 'probe');
+    if (found.kind !== 'done' || (found.state !== 'running' && !found.stillRuns)) return;
+    survivor = survivor?.then((kept) => keepOne(kept, node)) ?? Promise.resolve(node);
+  });
+  await Promise.all(probes);
+  await survivor;
+}
