@@ -1,7 +1,7 @@
 /** The network fails during a live migration between real libvirts, at each step of their protocol. */
 import { describe, expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
-import { cutMigrationAt, MIGRATION_PHASES, type MigrationPhase } from '#test/lab/migration-cut.ts';
+import { cutMigrationAt, MIGRATION_PHASES } from '#test/lab/migration-cut.ts';
 import { until } from '#test/lab/until.ts';
 import { thorough } from '#test/thorough.ts';
 import { migrate, other } from './guest-deaths.ts';
@@ -29,15 +29,6 @@ async function onlyCopy(hosts: GuestHosts): Promise<string> {
   return owner;
 }
 
-/** Where the guest must run afterwards. Before the target has been contacted, the migration is retried on the other network. */
-const OWNER: Partial<Record<MigrationPhase, string>> = {
-  connect: 'n2',
-  memory: 'n1',
-  'finish-request': 'n1',
-  'finish-reply': 'n1',
-  disconnect: 'n2',
-};
-
 describe('a live migration', () => {
   const story = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
 
@@ -50,7 +41,7 @@ describe('a live migration', () => {
       await migrate(await hosts.control('n1'), 'n2');
       expect(await cut.happened()).toBe(true);
       const owner = await onlyCopy(hosts);
-      expect(owner).toBe(OWNER[phase] ?? owner);
+      expect(owner).toBe(phase === 'disconnect' ? 'n2' : 'n1');
       expect(await hosts.boots('g1')).toBe(1);
       await cut.heal();
       expect(await migrate(await hosts.control('n1'), other(owner))).toBe('SUCCESS');

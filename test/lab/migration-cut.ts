@@ -7,10 +7,11 @@ import type { Lab } from './lab.ts';
 import { must } from './run.ts';
 
 const LIBVIRT_PORT = 16509;
+const REMOTE_PROGRAM = 0x20008086;
 
-/** Matches a message of libvirt's RPC protocol. The procedure number follows 32 bytes of TCP header and 12 of RPC header. */
+/** Matches a message of libvirt's RPC protocol. After 32 bytes of TCP header, it has its length, program, version and procedure. */
 function rpc(direction: 'request' | 'reply', procedure: number): string {
-  return `tcp ${direction === 'request' ? 'dport' : 'sport'} ${LIBVIRT_PORT} tcp doff 8 @th,352,32 ${procedure}`;
+  return `tcp ${direction === 'request' ? 'dport' : 'sport'} ${LIBVIRT_PORT} tcp doff 8 @th,288,32 ${REMOTE_PROGRAM} @th,352,32 ${procedure}`;
 }
 
 /** The packets that the source and the target exchange, in order. Begin and Confirm are local to the source. */
