@@ -197,7 +197,9 @@ function corrupt({ world, words }: ActionParts, node: number): boolean {
 }
 
 function crash(world: World, { service, resource }: Of<'crash'>): boolean {
-  const nodes = world.where(service);
+  const running = world.where(service);
+  // A guest that has migrated runs nowhere until it is resumed, but its QEMU can still crash.
+  const nodes = running.length > 0 ? running : world.services.copiesOf(service);
   for (const node of nodes) world.services.crash(service, node, resource);
   return nodes.length > 0;
 }

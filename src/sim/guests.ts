@@ -45,6 +45,8 @@ export interface GuestWitness {
 export interface Guests {
   /** A copy of the guest is on the node but does not run: it is being migrated there, or was left behind. */
   hasCopy(service: string, node: number): boolean;
+  /** Nodes on which a complete copy waits to be resumed. */
+  waitingOn(service: string): readonly number[];
   isOnItsWay(service: string): boolean;
   /** The guest leaves or reaches the node by a migration that can't be cancelled, and nothing can be done with it. */
   isBusy(service: string, node: number): boolean;
@@ -220,6 +222,8 @@ export function createGuests(parts: GuestParts): Guests {
 
   return {
     hasCopy: (service, node) => copies.has(keyOf(service, node)),
+    waitingOn: (service) =>
+      parts.hosts().flatMap(({ id }) => (copies.get(keyOf(service, id))?.of === undefined ? [] : [id])),
     isOnItsWay: (service) => jobs.has(service),
     isBusy(service, node) {
       const job = jobs.get(service);

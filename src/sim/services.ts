@@ -26,6 +26,8 @@ export interface ServiceWorld {
   crash(service: string, node: number, resource?: string): void;
   /** Somebody migrates a guest without Picket. False when it migrates already, or the target has a copy of it. */
   moveByHand(service: string, node: number, to: number): boolean;
+  /** Nodes on which a complete copy of the guest waits to be resumed. */
+  copiesOf(service: string): readonly number[];
   /** An operator stops the service on that node by hand. */
   cleanUp(service: string, node: number): void;
   /** Starts that were begun, in order: `service@node`. */
@@ -258,6 +260,7 @@ export function createServiceWorld(
       witness.cleanedUp(service, node);
       for (const resource of known.get(service) ?? []) invariants.proven(service, node, resource);
     },
+    copiesOf: guests.waitingOn,
     starts,
     stops,
     active(service, node) {

@@ -9,8 +9,9 @@ import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
 import type { MigrationProgress, MigrationTarget, Operation, OperationResult } from '../agent.ts';
+import { busyWith } from './busy.ts';
 import { kindOf, stateText } from './domain-state.ts';
-import { endMigration, uncancelled } from './end-migration.ts';
+import { uncancelled } from './end-migration.ts';
 import { type Guest, isHere, openGuest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { type Route, routesTo } from './migrate-command.ts';
@@ -18,6 +19,10 @@ import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts
 import { failed, outOfTime } from './results.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
+
+/** Time for both libvirts to remove the remains of a failed attempt. */
+const CLEANUP_MS: Millis = 20_000;
+const POLL_MS: Millis = 500;
 
 export function migrationTimeout(attributes: Readonly<Record<string, string>>): Millis {
   return migrateTimeout(attributes) + ABORT_MS;
@@ -84,13 +89,21 @@ async function isOutOfReach(
   return guest.driver.tellsProgress && !guest.cancelled() && !(await answers(guest, route));
 }
 
-/** Asks both hosts. An error message does not prove that the previous attempt left nothing on the target. */
+/** Asks both hosts, and waits while they clean up. An error message does not prove that an attempt left nothing behind. */
 async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
-  if (guest.cancelled() || (await endMigration(guest)) !== 'none' || !isHere(await guest.look()))
-    return false;
-  const there = await callVirsh(guest.operation, uri, ['domstate', '--reason', guest.name], QUERY_MS);
-  if (there.kind === 'refused') return isAbsent(there);
-  return there.kind === 'done' && there.state !== undefined && kindOf(there.state) === 'off';
+  const { clock } = guest.operation.ports;
+  for (
+    const end = clock.now() + CLEANUP_MS;
+    clock.now() < end && !guest.cancelled();
+    await guest.wait(POLL_MS)
+  ) {
+    if (guest.left() <= 0) break;
+    if ((await busyWith(guest)) !== undefined || !isHere(await guest.look())) continue;
+    const there = await callVirsh(guest.operation, uri, ['domstate', '--reason', guest.name], QUERY_MS);
+    if (there.kind !== 'done') return there.kind === 'refused' && isAbsent(there);
+    if (there.state !== undefined && kindOf(there.state) === 'off') return true;
+  }
+  return false;
 }
 
 /**

@@ -64,7 +64,11 @@ it.each<[string, Reply, boolean]>([
   ['reaches it, and the target refuses the guest', 'qemu:///system', false],
 ])('%s', async (_, uri, ok) => {
   const error = 'Operation fehlgeschlagen: keine Verbindung zu qemu+ssh://10.0.0.2/system';
-  const world = play({ domstate: [RUNS, RUNS, 'shut off (unknown)'], migrate: [{ error, code: 9 }, ''], uri: [uri] });
+  const world = play({
+    domstate: [RUNS, RUNS, 'shut off (unknown)'],
+    migrate: [{ error, code: 9 }, ''],
+    uri: [uri],
+  });
   expect(await migrate(world)).toMatchObject({ ok });
   expect(world.calls.filter((call) => call.startsWith('migrate '))).toHaveLength(ok ? 2 : 1);
 });

@@ -58,10 +58,10 @@ describe('the target', () => {
   });
 
   it.each([
-    ['the target has a copy', [RUNS, RUNS, 'paused (user)']],
-    ['the target runs the guest', [RUNS, RUNS, 'running (migrated)']],
+    ['the target has a copy', [RUNS, 'paused (user)']],
+    ['the target runs the guest', [RUNS]],
     ['the target does not answer', [RUNS, RUNS, SILENCE]],
-    ['the source is still paused', [RUNS, 'paused (migrating)', OFF]],
+    ['the source is still paused', [RUNS, 'paused (migrating)']],
   ])('is not tried at its next address if %s', async (_case, domstate) => {
     const world = play({ domstate, domjobinfo: [NO_JOB], migrate: [{ error: 'No route to host' }, ''] });
     expect((await migrate(world)).result).toMatchObject({ ok: false });
