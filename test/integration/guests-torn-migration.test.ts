@@ -32,7 +32,7 @@ async function onlyCopy(hosts: GuestHosts): Promise<string> {
 describe('a live migration', () => {
   const story = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
 
-  test.for(thorough ? MIGRATION_PHASES : (['finish-reply', 'disconnect'] as const))(
+  test.for(thorough ? MIGRATION_PHASES : (['finish-reply', 'confirm'] as const))(
     'that is cut at %s leaves one copy, which was not restarted',
     async (phase) => {
       const { hosts } = story;
@@ -41,7 +41,7 @@ describe('a live migration', () => {
       await migrate(await hosts.control('n1'), 'n2');
       expect(await cut.happened()).toBe(true);
       const owner = await onlyCopy(hosts);
-      expect(owner).toBe(phase === 'disconnect' ? 'n2' : 'n1');
+      expect(owner).toBe(phase === 'confirm' ? 'n2' : 'n1');
       expect(await hosts.boots('g1')).toBe(1);
       await cut.heal();
       expect(await migrate(await hosts.control('n1'), other(owner))).toBe('SUCCESS');

@@ -23,8 +23,8 @@ const PHASES = {
   'finish-request': rpc('request', 306),
   /** The target has the complete guest, but the source assumes failure and resumes its own copy. */
   'finish-reply': rpc('reply', 306),
-  /** The source has destroyed its copy, and the target has not resumed the guest yet. */
-  disconnect: rpc('request', 2),
+  /** This packet is the last to pass. The source destroys its copy, and the target has not resumed the guest yet. */
+  confirm: rpc('reply', 306),
 } as const;
 
 export type MigrationPhase = keyof typeof PHASES;
@@ -44,7 +44,7 @@ export async function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<M
   chain forward {
     type filter hook forward priority 0; policy accept;
     iifname { "lan0n1", "lan0n2" } ether type @cut drop
-    iifname { "lan0n1", "lan0n2" } ${PHASES[phase]} add @cut { ether type } drop
+    iifname { "lan0n1", "lan0n2" } ${PHASES[phase]} add @cut { ether type } ${phase === 'confirm' ? 'accept' : 'drop'}
   }
 }
 `;
