@@ -75,6 +75,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   let notes: LockspaceNotes = NO_NOTES;
   /** Whether it is known what an earlier daemon noted, or that nothing here is Picket's. */
   let isRead = false;
+  let hasNoNotes = false;
   let problem: string | undefined;
   /** `again`: it did not work, and is tried again later. */
   let state: 'off' | 'begins' | 'on' | 'again' | 'over' = 'off';
@@ -135,6 +136,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
 
   async function begin(): Promise<void> {
     const known = await file.read();
+    hasNoNotes = known === undefined;
     const [peers, lockspaces] = [await lockManager.peers(), await lockManager.lockspaces()];
     const isUsed = peers.length > 0 || [...lockspaces.values()].some((told) => told.length > 0);
     isForeign = await lockManager.isLedByOthers();
@@ -320,7 +322,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
 
   /** Answer of a node whose lock manager Picket does not lead, or not yet. */
   async function without(): Promise<LockspaceAnswer> {
-    if ((await lockManager.lockspaces()).size === 0) return { lockspaces: [] };
+    // After a withdrawal, only the notes show that other nodes must still wait for this one.
+    const isNoted = isRead ? names().length > 0 : !hasNoNotes;
+    if (!isNoted && (await lockManager.lockspaces()).size === 0) return { lockspaces: [] };
     return {
       problem: problem ?? 'it is about to take its lockspaces over',
       ...(isForeign && { foreign: true }),

@@ -30,7 +30,10 @@ async function mounting(replays = true) {
     begin: nothing,
     addPeer: nothing,
     removePeer: nothing,
-    isLedByOthers: async () => false,
+    async isLedByOthers() {
+      if (kernel.fails) throw new HostError('EIO', 'the check timed out');
+      return false;
+    },
     peers: async () => [],
     lockspaces: async () => new Map(kernel.lockspaces),
     replaysOnLeave: async () => replays,
@@ -108,6 +111,15 @@ test('a withdrawal outlasts the timeout of the leave, a restart and a new mount,
   });
 });
 
+test('a daemon that cannot take the lock manager over does not deny a withdrawal', async () => {
+  const node = await mounted();
+  node.emit({ joins: false, withdrawn: true });
+  await node.wait(11_000);
+  node.kernel.fails = true;
+  await node.restart();
+  expect(await node.answer(LOOK)).toEqual({ problem: 'the check timed out' });
+});
+
 test('a normal unmount is reported as clean', async () => {
   const node = await mounted();
   node.emit({ joins: false });
@@ -137,6 +149,7 @@ test.each([false, true])(
     const node = await mounting();
     node.kernel.fails = true;
     expect(await node.answer(start({ fresh: [1] }))).toHaveProperty('problem');
+    node.kernel.fails = false;
     if (restarts) await node.restart();
     await node.answer(STOP);
     expect(node.kernel.calls).toEqual(['start, clean: []', 'stop']);
