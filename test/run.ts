@@ -19,6 +19,8 @@ const PACKAGES = [
   ...['iproute2', 'iputils-ping', 'nftables', 'procps', 'libxml2-utils', 'systemd'],
   // Hosts with guests. Not libvirt-daemon-system: its services are not for this machine.
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
+  // Guests with snapshots, a TPM and UEFI.
+  ...['qemu-utils', 'swtpm', 'swtpm-tools', 'ovmf'],
   // What the resource agents call that are tried for real.
   ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
   // Packages are made with these; man pages and completion are tried in them.

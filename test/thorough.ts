@@ -5,7 +5,7 @@
 export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 
 /** Stories that `npm test` leaves out. */
-export const LAB_STORIES: readonly string[] = ['node-add'];
+export const LAB_STORIES: readonly string[] = ['node-add', 'guest-definitions'];
 
 /** Beginnings of their files' names in test/integration: these need no virtual machines. */
 export const LONG_STORIES: readonly string[] = [

@@ -231,6 +231,7 @@ export class Node implements ClusterControl {
     this.guests = createGuestManager({
       ...{ ...parts, node: deps, rpc: () => this.#rpc, orderExecutor: () => this.#orderExecutor },
       ...{ configManager: () => this.#configManager, tests: () => this.#watches.tests },
+      warn: (about, warning) => this.warn(about, warning),
     });
     this.doctor = createNodeDoctor({
       ...{ ...parts, node: deps, rpc: () => this.#rpc, status: () => this.status() },

@@ -1,5 +1,5 @@
 /** Asks libvirt of this host for a guest's persistent definition and whether it runs, and defines guests. */
-import { hypervisorUri } from '#src/agents/vm/settings.ts';
+import { guestSettings, hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
@@ -11,33 +11,58 @@ const LONGEST: Millis = 5_000;
 
 export type GuestPorts = VirshPorts & { readonly files: Pick<Files, 'read'> };
 
-export type DefinitionHere =
-  | { readonly kind: 'known'; readonly definition: string }
+type DefinitionHere = { readonly kind: 'known'; readonly definition: string } | Unavailable;
+
+type Unavailable =
   | { readonly kind: 'unknown' }
   /** libvirt did not answer. */
   | { readonly kind: 'silent'; readonly why: string };
 
-/** The guest's definition, without secrets (`--security-info`). `attributes`: those of its resource. Never rejects. */
-export async function definitionHere(
+/** The local libvirt of a guest. `attributes` are those of its resource. Never rejects. */
+export async function libvirtOf(
   ports: GuestPorts,
-  guest: string,
   attributes: Readonly<Record<string, string>>,
-): Promise<DefinitionHere> {
-  return dump(virshAt(ports, await uriOf(ports, attributes)), guest);
+): Promise<Virsh> {
+  return virshAt(ports, hypervisorUri(attributes) ?? (await hostUri(ports.files)), LONGEST);
 }
 
-/**
- * Defines a guest. Returns undefined when libvirt has it now, else why not. Passwords of its consoles, which no
- * definition from another host has, stay as they are here. Never rejects.
- */
+/** What the local libvirt has of a guest, without console passwords. */
+export interface LocalGuest {
+  readonly kind: 'known';
+  /** The persistent definition. */
+  readonly definition: string;
+  /** The XML of the running guest; undefined when it is off. */
+  readonly live: string | undefined;
+}
+
+/** Reads the persistent and the live definition so that no snapshot or pivot falls between them. Never rejects. */
+export async function readGuest(virsh: Virsh, guest: string): Promise<LocalGuest | Unavailable> {
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    const before = await dump(virsh, guest, '--inactive');
+    if (before.kind !== 'known') return before;
+    const current = await dump(virsh, guest);
+    if (current.kind !== 'known') return current;
+    const after = await dump(virsh, guest, '--inactive');
+    if (after.kind !== 'known') return after;
+    // Only an active domain has an ID.
+    const live = /^<domain [^>]*\bid='\d/.test(current.definition) ? current.definition : undefined;
+    if (after.definition === before.definition) return { ...after, live };
+  }
+  return { kind: 'silent', why: 'its definition keeps changing' };
+}
+
+/** The persistent definition with its console passwords, which must not leave this host. Never rejects. */
+export function definitionWithPasswords(virsh: Virsh, guest: string): Promise<DefinitionHere> {
+  return dump(virsh, guest, '--inactive', '--security-info');
+}
+
+/** Defines a guest and keeps the console passwords that it has on this host. Returns the error, if any. Never rejects. */
 export async function defineHere(
-  ports: GuestPorts,
+  virsh: Virsh,
   guest: string,
   definition: string,
-  attributes: Readonly<Record<string, string>>,
 ): Promise<string | undefined> {
-  const virsh = virshAt(ports, await uriOf(ports, attributes), LONGEST);
-  const own = await dump(virsh, guest, '--security-info');
+  const own = await definitionWithPasswords(virsh, guest);
   if (own.kind === 'silent') return own.why;
   const text = own.kind === 'known' ? withPasswordsOf(own.definition, definition) : definition;
   const answer = await virsh(['define', '/dev/stdin'], text);
@@ -45,22 +70,38 @@ export async function defineHere(
 }
 
 async function dump(virsh: Virsh, guest: string, ...options: readonly string[]): Promise<DefinitionHere> {
-  const answer = await virsh(['dumpxml', '--inactive', ...options, '--domain', guest]);
+  const answer = await virsh(['dumpxml', ...options, '--domain', guest]);
   if (answer.kind === 'done') return { kind: 'known', definition: answer.stdout };
   if (answer.kind === 'refused' && isAbsent(answer)) return { kind: 'unknown' };
   return { kind: 'silent', why: answer.words };
 }
 
 /** Whether libvirt of this host runs the guest now. A copy that waits for its memory does not run. Never rejects. */
-export async function runsHere(
-  ports: GuestPorts,
-  { name, attributes }: { readonly name: string; readonly attributes: Readonly<Record<string, string>> },
-): Promise<boolean> {
-  const virsh = virshAt(ports, await uriOf(ports, attributes), LONGEST);
-  const answer = await virsh(['domstate', '--domain', name]);
+export async function runsHere(virsh: Virsh, guest: string): Promise<boolean> {
+  const answer = await virsh(['domstate', '--domain', guest]);
   return answer.kind === 'done' && answer.state?.state === 'running';
 }
 
-async function uriOf({ files }: GuestPorts, attributes: Readonly<Record<string, string>>): Promise<string> {
-  return hypervisorUri(attributes) ?? hostUri(files);
+/** The libvirt XML file that `xmlfile` or `path` selects; undefined when there is none. Never rejects. */
+export async function definitionFile(
+  { files }: Pick<GuestPorts, 'files'>,
+  { name, attributes }: { readonly name: string; readonly attributes: Readonly<Record<string, string>> },
+): Promise<{ readonly file: string; readonly xml: string } | undefined> {
+  const { xmlfile, path } = guestSettings(attributes);
+  const candidates =
+    xmlfile === undefined
+      ? path.flatMap((directory) => [`${directory}/${name}`, `${directory}/${name}.xml`])
+      : [xmlfile];
+  for (const file of candidates) {
+    const data = await files.read(file).catch(() => undefined);
+    if (data !== undefined) return { file, xml: new TextDecoder().decode(data) };
+  }
+  return undefined;
+}
+
+/** The content of the files in which libvirt keeps a guest's persistent and live definition. Never rejects. */
+export function libvirtFiles(files: Pick<Files, 'read'>, guest: string): Promise<readonly string[]> {
+  const read = async (path: string): Promise<string> =>
+    new TextDecoder().decode(await files.read(path).catch(() => undefined));
+  return Promise.all(['/etc', '/run'].map((root) => read(`${root}/libvirt/qemu/${guest}.xml`)));
 }

@@ -18,7 +18,7 @@ export interface DisksHere {
 }
 
 /** File systems whose files are the same on every host that mounts them. */
-const SHARED = [
+export const SHARED = [
   ...['nfs', 'nfs4', 'gfs2', 'ocfs2', 'ceph', 'cifs', 'smb3', 'lustre', 'gpfs', 'afs', 'moosefs'],
   ...['fuse.glusterfs', 'fuse.ceph', 'fuse.moosefs', 'fuse.lizardfs', 'fuse.quobyte'],
 ];
@@ -38,7 +38,14 @@ export async function disksHere(
   const looked: (readonly [HostDisk, readonly Finding[]])[] = [];
   for (const disk of domain.disks) {
     const comesLater = volumes.some((volume) => isOn(volume, disk.source));
-    looked.push(await look(ports, virsh, { ...disk, optional: disk.optional || comesLater }, devices));
+    looked.push(
+      await look(
+        ports,
+        virsh,
+        { ...disk, optional: disk.optional || comesLater, guest: domain.name },
+        devices,
+      ),
+    );
   }
   const disks = looked.map(([disk]) => disk);
   const findings = looked.flatMap(([, found]) => found);
@@ -52,9 +59,10 @@ function isOn(volume: string, path: string): boolean {
   return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
 }
 
+type GuestDisk = DomainDisk & { readonly guest: string };
 type Looked = readonly [HostDisk, readonly Finding[]];
 
-async function look(ports: HostPorts, virsh: Virsh, disk: DomainDisk, devices: DrbdDevices): Promise<Looked> {
+async function look(ports: HostPorts, virsh: Virsh, disk: GuestDisk, devices: DrbdDevices): Promise<Looked> {
   const { target, source, kind } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
   switch (kind) {
@@ -78,14 +86,14 @@ async function look(ports: HostPorts, virsh: Virsh, disk: DomainDisk, devices: D
   }
 }
 
-async function lookAtPath(ports: HostPorts, disk: DomainDisk, devices: DrbdDevices): Promise<Looked> {
+async function lookAtPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevices): Promise<Looked> {
   const { target, source } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
   const stat = await ports.files.stat(source).catch(() => undefined);
   if (stat === undefined) {
     if (disk.optional) return [bare, []];
     const fix = isRemovable(disk)
-      ? `eject it (virsh change-media ${target} --eject), or put the file there`
+      ? `eject it (virsh change-media ${disk.guest} ${target} --eject --config), or put the file there`
       : 'give this host the same disk, under the same path';
     return [bare, [error(`disk ${target}: there is no ${source}`, fix)]];
   }

@@ -9,7 +9,9 @@ import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { disksHere, type HostPorts } from './disks-here.ts';
+import { isLibvirtState } from './firmware-state.ts';
 import type { Finding, FitQuestion, GuestFit, HostFits } from './guest-types.ts';
+import { stateFindings } from './host-bound-state.ts';
 
 /** `node`: this node, which needs no connection to itself. Never rejects. */
 export async function fitsHere(
@@ -33,6 +35,29 @@ export async function fitsHere(
     fits.push({ ...(await fitOf(ports, virsh, domain, guest)), peers });
   }
   return { guests: fits };
+}
+
+/** What would prevent a start of the guest on this host, or make it lose state. Never rejects. */
+export async function standbyFindings(
+  ports: HostPorts,
+  virsh: Virsh,
+  {
+    definition,
+    volumes,
+    hasAllPaths,
+  }: { readonly definition: string; readonly volumes: readonly string[]; readonly hasAllPaths: boolean },
+): Promise<readonly Finding[]> {
+  const domain = parseDomain(definition);
+  if (domain === undefined) return [];
+  if (!hasAllPaths) return stateFindings(virsh, domain);
+  const { findings } = await fitOf(ports, virsh, domain, {
+    definition,
+    volumes,
+    runningCpu: '',
+    drbd: [],
+    peers: [],
+  });
+  return findings.filter(({ stops, fix }) => stops === 'start' && fix !== LATE);
 }
 
 type Peers = FitQuestion['guests'][number]['peers'];
@@ -82,6 +107,7 @@ async function fitOf(
         ]),
     ...findings,
     ...(await fileFindings(ports, domain)),
+    ...(await stateFindings(virsh, domain)),
     ...(await networkFindings(ports, virsh, domain)),
     ...(await memoryFindings(ports, domain)),
     ...[...new Set(domain.tied)].map((text) =>
@@ -146,7 +172,7 @@ async function cpuFindings(
 async function fileFindings({ files }: HostPorts, domain: DomainDefinition): Promise<readonly Finding[]> {
   const there = await Promise.all(domain.files.map(({ path }) => files.stat(path).catch(() => undefined)));
   return domain.files
-    .filter((_file, index) => there[index] === undefined)
+    .filter(({ path }, index) => there[index] === undefined && !isLibvirtState(path))
     .map(({ what, path }) =>
       what === 'nvram'
         ? warning('start', `${path} (nvram) is not here: it would start with an empty one`, COPY_FIX)

@@ -25,6 +25,10 @@ export interface DomainDefinition {
   readonly files: readonly { readonly what: string; readonly path: string }[];
   /** Reasons why the guest is tied to a host and can't migrate, in words. */
   readonly tied: readonly string[];
+  /** Its TPM: the directory or file with the state of an emulated one, or `host` for the host's own chip. */
+  readonly tpm: string | undefined;
+  /** The libvirt secrets that it requires, by UUID or usage name. */
+  readonly secrets: readonly string[];
   /** The channel of the QEMU guest agent; `connected` is only known of a running guest. */
   readonly agent: 'none' | 'configured' | 'connected';
 }
@@ -73,6 +77,8 @@ export function parseDomain(xml: string): DomainDefinition | undefined {
     networks: find(root, 'devices', 'interface').map(networkOf),
     files: filesOf(root),
     tied: tiesOf(root),
+    tpm: tpmOf(root),
+    secrets: [...new Set(find(root, 'devices').flatMap(secretsOf))],
     agent: agentOf(root),
   };
 }
@@ -88,7 +94,7 @@ function cpuOf(root: XmlNode, xml: string): DomainDefinition['cpu'] {
   return { mode: node?.attributes['mode'] ?? '', model: textAt(node, 'model'), xml: text };
 }
 
-function diskOf(node: XmlNode): DomainDisk {
+export function diskOf(node: XmlNode): DomainDisk {
   const source = find(node, 'source')[0];
   const kind = kindOf(node.attributes['type'] ?? '');
   return {
@@ -151,6 +157,20 @@ function tiesOf(root: XmlNode): readonly string[] {
     .filter(({ attributes }) => attributes['type'] === 'hostdev')
     .map(() => 'a network device of the host is passed through to it');
   return [...devices, ...nics, ...folders];
+}
+
+function tpmOf(root: XmlNode): string | undefined {
+  const [backend] = find(root, 'devices', 'tpm', 'backend');
+  if (backend === undefined) return undefined;
+  if (backend.attributes['type'] !== 'emulator') return 'host';
+  const configured = find(backend, 'source')[0]?.attributes['path'];
+  return configured ?? `/var/lib/libvirt/swtpm/${textAt(root, 'uuid').toLowerCase()}`;
+}
+
+function secretsOf({ name, attributes, children }: XmlNode): readonly string[] {
+  const own = name === 'secret' ? (attributes['uuid'] ?? attributes['usage']) : undefined;
+  const secret = name === 'encryption' ? attributes['secret'] : own;
+  return [...(secret === undefined ? [] : [secret]), ...children.flatMap(secretsOf)];
 }
 
 function agentOf(root: XmlNode): DomainDefinition['agent'] {

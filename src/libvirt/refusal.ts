@@ -11,6 +11,8 @@ export interface Refusal {
 }
 
 export const REFUSAL = {
+  /** The driver does not implement the request. */
+  unimplemented: 3,
   absent: 42,
   /** Not possible in the state that the domain is in. */
   invalid: 55,
@@ -44,6 +46,11 @@ export function isOutOfTurn(refusal: Refusal): boolean {
 /** Answer to a question about a job: the domain is the target of a migration in progress. */
 export function isIncoming(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.unsupported, /available only on the source host/);
+}
+
+/** Whether the hypervisor lacks the feature, as Xen lacks snapshots. */
+export function isUnsupported(refusal: Refusal): boolean {
+  return is(refusal, REFUSAL.unimplemented, /not supported by the connection driver/);
 }
 
 function is({ code, stderr }: Refusal, number: number, words: RegExp): boolean {

@@ -45,6 +45,38 @@ function flagsOf(given: Given, bits: Readonly<Record<string, number>>): number {
   return [...given.keys()].reduce((sum, option) => sum + (bits[option] ?? 0), 0);
 }
 
+/** Lists the names of a guest's snapshots or checkpoints, one per line. `topological` puts parents first. */
+function listed(procedure: number, topological: number): Verb {
+  const bits = { '--name': 0, '--topological': topological };
+  return {
+    ...flagged(procedure, bits),
+    content: (domain, given) => joined(domain, word(1), word(flagsOf(given, bits))),
+    answer: (reply) =>
+      Array.from({ length: reply.word() }, () => {
+        const name = reply.text();
+        readDomain(reply);
+        return `${name}\n`;
+      }).join(''),
+  };
+}
+
+/** Reads the XML of the snapshot or checkpoint that `option` names. */
+function dumped(procedure: number, option: string): Verb {
+  return {
+    procedure,
+    options: { [option]: true },
+    content: (domain, given) => joined(text(given.get(option) ?? ''), domain, word(0)),
+    answer: (reply) => reply.text(),
+  };
+}
+
+/** Returns the name of a domain, and skips its UUID and ID. */
+function readDomain(reader: XdrReader): string {
+  const name = reader.text();
+  for (let words = 0; words < 5; words += 1) reader.word();
+  return name;
+}
+
 const MIGRATE_BITS = {
   ...{ '--live': 1, '--p2p': 2, '--tunnelled': 4, '--persistent': 8, '--suspend': 32, '--unsafe': 512 },
   ...{ '--auto-converge': 8192, '--postcopy': 32_768 },
@@ -72,6 +104,11 @@ const VERBS: Readonly<Record<string, Verb>> = {
     content: (domain, given) => joined(domain, word(given.has('--disable') ? 0 : 1)),
   },
   start: { ...flagged(196, { '--force-boot': 8 }), inactiveOnly: true },
+  'snapshot-list': listed(274, 1024),
+  'snapshot-dumpxml': dumped(186, '--snapshotname'),
+  'snapshot-current': { ...flagged(191, { '--name': 0 }), answer: (reply) => reply.text() },
+  'checkpoint-list': listed(413, 2),
+  'checkpoint-dumpxml': dumped(412, '--checkpointname'),
   resume: plain(28),
   suspend: plain(34),
   destroy: plain(12),
@@ -126,6 +163,7 @@ const [ACTIVE, INACTIVE] = [1, 2];
 const LIST_BITS: Readonly<Record<string, number>> = {
   ...{ '--name': 0, '--all': 0, '--transient': 8, '--autostart': 1024 },
   ...{ '--state-running': 16, '--state-paused': 32, '--state-shutoff': 64 },
+  '--with-managed-save': 256,
 };
 
 /** Lists names of guests, one a line: those that run, unless others are asked for. */
@@ -141,12 +179,7 @@ function list(options: readonly string[]): Request | undefined {
     content: () => joined(word(1), word(flags)),
     answer(reply) {
       const reader = createXdrReader(reply);
-      const names = Array.from({ length: reader.word() }, () => {
-        const name = reader.text();
-        // Skips the uuid and the domain id.
-        for (let words = 0; words < 5; words += 1) reader.word();
-        return name;
-      });
+      const names = Array.from({ length: reader.word() }, () => readDomain(reader));
       return names.map((name) => `${name}\n`).join('');
     },
     inactiveOnly: false,

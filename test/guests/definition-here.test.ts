@@ -1,6 +1,6 @@
 /** A definition of another host, which has no passwords, is put in the place of this host's own. */
 import { expect, test } from 'vitest';
-import { defineHere } from '#src/guests/definition-here.ts';
+import { defineHere, libvirtOf } from '#src/guests/definition-here.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const domain = (memory: number, ...graphics: readonly string[]): string =>
@@ -15,8 +15,11 @@ async function defined(own: { code: number; stdout: string; stderr: string }, te
     return { kind: 'exited', code: 0, stdout: '', stderr: '' } as never;
   };
   return (
-    (await defineHere({ ...virshPorts(run), files: { read: async () => undefined } }, 'web', text, {})) ??
-    given
+    (await defineHere(
+      await libvirtOf({ ...virshPorts(run), files: { read: async () => undefined } }, {}),
+      'web',
+      text,
+    )) ?? given
   );
 }
 

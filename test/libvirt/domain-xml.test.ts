@@ -28,6 +28,8 @@ const XML = `<domain type='kvm'>
 test('a definition', () => {
   expect(parseDomain(XML)).toEqual({
     name: 'web0',
+    tpm: undefined,
+    secrets: [],
     uuid: 'aaaaaaaa-0000-0000-0000-000000000001',
     type: 'kvm',
     arch: 'x86_64',

@@ -6,8 +6,12 @@ export type FenceQuestion = 'fence-test-from-here' | 'who-are-you';
 export type GuestQuestion = 'guests-here' | 'guests-fit-here';
 /** Asks whether a guest runs on that member, whoever started it. See guests/manager.ts. */
 export const RUNNING_QUESTION = 'guest-runs-here';
-/** Asks for the text of a guest's definition; see guests/definitions.ts. */
+/** Asks for the text of a guest's definition; see guests/text-store.ts. */
 export const DEFINITION_QUESTION = 'guest-definition';
+/** Asks a member to store a guest's definition or other state; see guests/peers.ts. */
+export const STORE_QUESTION = 'guest-store';
+/** Asks a member to record its changes to a guest now; see guests/peers.ts. */
+export const SYNC_QUESTION = 'guest-sync';
 /** Hands an operator's decision about DRBD's data to the node that has the copy; see drbd/use-data.ts. */
 export const USE_DATA_QUESTION = 'drbd-use-data';
 /** Has a member do something with its lockspaces; see lockspaces/orders.ts. */
@@ -19,7 +23,7 @@ export const REPORT_QUESTION = 'report';
 
 const MEMBER_QUESTIONS = [
   ...(['fence-test-from-here', 'who-are-you', 'guests-here', 'guests-fit-here'] as const),
-  ...([RUNNING_QUESTION, DEFINITION_QUESTION, USE_DATA_QUESTION] as const),
+  ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
   ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, REPORT_QUESTION] as const),
 ] as const;
 export type MemberQuestion = (typeof MEMBER_QUESTIONS)[number];

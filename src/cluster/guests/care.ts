@@ -1,32 +1,37 @@
 /**
- * Work of a node around its guests, beside their agent: libvirt's hook is told what this daemon starts, a guest that
- * libvirt does not know here is given its definition, and definitions of running guests are stored for the other nodes.
+ * The work of a node around the operations of the `vm` agent. It notes for libvirt's hook what this daemon starts, brings
+ * a guest up to date before it starts, and records the guest's state before it stops or moves.
  */
-import type { Operation } from '#src/agents/agent.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { Operation, OperationResult } from '#src/agents/agent.ts';
+import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { defineHere, definitionHere } from '#src/guests/definition-here.ts';
-import type { Clock, Commands, Files, Log } from '#src/host/ports.ts';
+import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/guests/definition-here.ts';
+import { type DiskImage, diskImages } from '#src/guests/disk-images.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
-import type { GuestDefinitions } from './definitions.ts';
 import type { GuestCare } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';
+import type { Peers } from './peers.ts';
+import { correctedFile, whyDisksOutdated } from './start-check.ts';
+import type { SyncDeps } from './sync-context.ts';
+import { adoptFromOutdated } from './sync-definition.ts';
+import type { SyncResult } from './sync-guest.ts';
+import { detachSnapshots } from './sync-state.ts';
+import type { Synchronizer } from './synchronizer.ts';
 
 export interface GuestCareDeps {
   readonly self: NodeId;
-  readonly nodeName: string;
   readonly config: () => Pick<ClusterConfig, 'services'>;
   readonly ledger: () => Ledger;
   readonly notes: GuestNotes;
-  readonly definitions: GuestDefinitions;
+  readonly synchronizer: Pick<Synchronizer, 'sync' | 'exclusive'>;
+  readonly peers: Pick<Peers, 'collect'>;
   /** The other member whose libvirt runs the guest now, as far as members answer; undefined for none. Never rejects. */
   readonly runsOn: (guest: string) => Promise<string | undefined>;
-  readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Pick<Files, 'read'> };
-  readonly emit: (event: EventFields) => void;
-  readonly log: Log;
+  readonly ports: SyncDeps['ports'];
 }
 
 export interface NodeGuestCare extends GuestCare {
@@ -39,36 +44,74 @@ export function runsThere(node: string): string {
   return `runs on ${node}, where somebody has started it or moved it by hand`;
 }
 
+/** How long a start waits for a libvirt that may be restarting. */
+const LIBVIRT_WAIT: Millis = 10_000;
+const LIBVIRT_RETRY: Millis = 500;
+/** How long a stop waits for its record. A stop must succeed without the other nodes. */
+const FLUSH_WAIT: Millis = 5_000;
+const STORAGE_WAIT: Millis = 120_000;
+
+interface StartPlan {
+  readonly operation: Operation;
+  /** The images that the definition names; undefined when the guest already runs. */
+  readonly booted?: readonly DiskImage[];
+}
+
 export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
-  const { notes, definitions, ports, log } = deps;
+  const { notes, synchronizer, peers, ports } = deps;
+  const { clock } = ports;
   /** Guests that the hook lets in for a live migration. */
   const coming = new Set<string>();
 
-  /** Whether cluster.xml names a file with the definition: then only that one counts. */
-  function hasFile({ resource: { attributes } }: Operation): boolean {
-    return (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
+  async function update({ resource: { name }, service, cancel }: Operation): Promise<SyncResult> {
+    const lastOwner = serviceEntry(deps.ledger(), service)?.lastOwner ?? 0;
+    // A guest that has never run in the cluster starts as this node has it, if it has it.
+    if (lastOwner === 0) await synchronizer.sync(name, 'flush');
+    await peers.collect(name);
+    // If this fails, the check of the images still applies.
+    await synchronizer
+      .exclusive(name, (context) => adoptFromOutdated(context, lastOwner))
+      .catch(() => undefined);
+    const end = clock.now() + LIBVIRT_WAIT;
+    for (;;) {
+      const result = await synchronizer.sync(name, 'start');
+      if (result.silent === undefined || clock.now() >= end || cancel.aborted) return result;
+      await pause(clock, LIBVIRT_RETRY, cancel);
+    }
   }
 
-  async function define({ resource: { name, attributes }, service }: Operation): Promise<void> {
-    const here = await definitionHere(ports, name, attributes);
-    if (here.kind === 'silent') return;
-    if (here.kind === 'known' && !definitions.isOlder(name, here.definition)) return;
-    const newest = await definitions.newest(name);
-    if (newest === undefined) return;
-    const why = await defineHere(ports, name, newest, attributes);
-    const how = here.kind === 'known' ? 'newer ' : '';
-    const message =
-      why === undefined
-        ? `${name} is given its ${how}definition on ${deps.nodeName}`
-        : `${name} can't be given its ${how}definition on ${deps.nodeName}: ${why}`;
-    const event = why === undefined ? 'guest.defined' : 'guest.define-failed';
-    deps.emit({ name: event, service, node: deps.nodeName, message });
-  }
-
-  async function keep({ resource: { name, attributes } }: Operation): Promise<void> {
-    const here = await definitionHere(ports, name, attributes);
-    if (here.kind === 'known') await definitions.keep(name, here.definition);
-    if (here.kind === 'silent') log.debug({ guest: name, why: here.why }, 'its definition was not told');
+  /** Returns how to start the guest, or why it must not start. */
+  async function planStart(operation: Operation): Promise<StartPlan | string> {
+    const { resource } = operation;
+    const { name: guest } = resource;
+    const { local, silent, outdated } = await update(operation);
+    const virsh = await libvirtOf(ports, resource.attributes);
+    if (local?.live !== undefined && (await runsHere(virsh, guest))) return { operation };
+    const refusal = silent ?? outdated;
+    if (refusal !== undefined) return refusal;
+    const file = (await definitionFile(ports, resource))?.xml;
+    const ledger = deps.ledger();
+    const corrected =
+      file !== undefined && local !== undefined
+        ? correctedFile(file, local.definition, usageRecord(ledger, guest))
+        : undefined;
+    const named = file ?? local?.definition ?? '';
+    const timeout = Math.min(STORAGE_WAIT, operation.timeout);
+    const why = await whyDisksOutdated({
+      guest,
+      disks: diskImages(corrected ?? named),
+      ledger,
+      commands: ports.commands,
+      timeout,
+    });
+    if (why !== undefined) return why;
+    const booted = diskImages(named);
+    if (corrected === undefined) return { operation, booted };
+    const error = await defineHere(virsh, guest, corrected);
+    if (error !== undefined) return `cannot define it with its current disk images: ${error}`;
+    // The agent would otherwise define the guest again from the uncorrected file.
+    const attributes = { ...resource.attributes, xmlfile: '', path: '' };
+    return { operation: { ...operation, resource: { ...resource, attributes } }, booted };
   }
 
   function isAlone({ service }: Operation): boolean {
@@ -76,29 +119,53 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
     return found !== undefined && onlyResource(found) !== undefined;
   }
 
+  function withTimeLeft(operation: Operation, began: Millis): Operation {
+    return { ...operation, timeout: Math.max(1, operation.timeout - (clock.now() - began)) };
+  }
+
   return {
-    async beforeStart(operation) {
+    async start(operation, run) {
       const { name } = operation.resource;
+      const began = clock.now();
       await notes.admit(name, 'start');
-      const [there] = await Promise.all([
+      try {
         // The coordinator has looked for a guest that is alone in its service (moved-externally.ts).
-        isAlone(operation) ? undefined : deps.runsOn(name),
-        hasFile(operation) ? undefined : define(operation),
-      ]);
-      return there === undefined ? undefined : `it ${runsThere(there)}`;
+        const there = isAlone(operation) ? undefined : await deps.runsOn(name);
+        const plan = there === undefined ? await planStart(operation) : `it ${runsThere(there)}`;
+        if (typeof plan === 'string') return refused(plan);
+        const result = await run(withTimeLeft(plan.operation, began));
+        if (result.ok) void synchronizer.sync(name, 'flush', plan.booted);
+        return result;
+      } finally {
+        await notes.done(name, 'start');
+      }
     },
-    async afterStart(operation, { ok }) {
-      await notes.done(operation.resource.name, 'start');
-      // Don't wait for this: the guest runs.
-      if (ok) void keep(operation);
+    async stop(operation, run) {
+      const { name } = operation.resource;
+      // The live disks can be read only until the guest is off.
+      void synchronizer.sync(name, 'flush');
+      const result = await run(operation);
+      if (!result.ok) return result;
+      const waiting = new AbortController();
+      await Promise.race([synchronizer.sync(name, 'flush'), pause(clock, FLUSH_WAIT, waiting.signal)]);
+      waiting.abort();
+      return result;
+    },
+    async migrate(operation, run) {
+      const { name } = operation.resource;
+      const began = clock.now();
+      // The migration overwrites the definition on the target, so an edit made there is fetched first.
+      await peers.collect(name);
+      await synchronizer.sync(name, 'flush');
+      const error = await synchronizer.exclusive(name, detachSnapshots).catch(String);
+      return error === undefined
+        ? run(withTimeLeft(operation, began))
+        : refused(`cannot migrate a guest with snapshots: ${error}`);
     },
     async beforeComing({ resource: { name } }) {
       if (coming.has(name)) return;
       coming.add(name);
       await notes.admit(name, 'coming');
-    },
-    looked(operation) {
-      void keep(operation);
     },
     follow() {
       void notes.managed(deps.config());
@@ -109,7 +176,10 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
         coming.delete(name);
         void notes.done(name, 'coming');
       }
-      definitions.follow();
     },
   };
+}
+
+function refused(reason: string): OperationResult {
+  return { ok: false, reason, timedOut: false };
 }

@@ -7,48 +7,53 @@ import {
   type FenceQuestion,
   type GuestQuestion,
   RUNNING_QUESTION,
+  STORE_QUESTION,
+  SYNC_QUESTION,
 } from '#src/cluster/api/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import {
-  guestKey,
-  guestName,
-  guestRecord,
-  isGuestKey,
-  nextGuestRecord,
-} from '#src/cluster/ledger/guest-records.ts';
+import type { Warning } from '#src/cluster/api/status.ts';
+import { guestName, isGuestKey, nextGuestRecord, PARTS } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
-import { runsHere } from '#src/guests/definition-here.ts';
+import { libvirtOf, runsHere } from '#src/guests/definition-here.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
+import { createBaselines } from './baselines.ts';
 import { createGuestCare, type NodeGuestCare, runsThere } from './care.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
-import { createGuestDefinitions } from './definitions.ts';
 import type { GuestCare } from './guarded-agents.ts';
 import { createGuestNotes } from './hook-notes.ts';
+import { createPeers, digestsOf } from './peers.ts';
 import { mayStartHere } from './start-guard.ts';
+import { createSynchronizer } from './synchronizer.ts';
+import { createTextStore } from './text-store.ts';
+import { createGuestWarnings } from './warnings.ts';
 
 export interface GuestManagerDeps extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'> {
   readonly node: NodeDeps;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
+  readonly warn: (about: string, warning: Warning | undefined) => void;
 }
+
+type StateQuestion =
+  | typeof RUNNING_QUESTION
+  | typeof DEFINITION_QUESTION
+  | typeof STORE_QUESTION
+  | typeof SYNC_QUESTION;
 
 export interface GuestManager extends GuestControl, Pick<GuestCommands, 'waits'> {
   /** Answers another member. Never rejects. */
-  answer(
-    question: FenceQuestion | GuestQuestion | typeof RUNNING_QUESTION | typeof DEFINITION_QUESTION,
-    argument: unknown,
-  ): Promise<object>;
+  answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly care: GuestCare;
   /** Call this before anything is started. Never rejects. */
   begin(): Promise<void>;
-  /** As coordinator: a member has stored a definition. */
+  /** As coordinator: a member reports a guest's state. */
   told(key: string, text: string): void;
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
@@ -73,44 +78,66 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const folders = { state: state ?? '', run: `${node.runFolder}/guests` };
   const notes = createGuestNotes(files, folders, node.log);
 
-  /** Text of a definition from any other member: the coordinator is no more likely to have it than others. */
-  async function fetch(digest: string): Promise<string | undefined> {
-    const members = agreement().activeView?.members ?? [];
-    for (const member of members.filter((one) => !sameMember(one, self))) {
-      const timeout = config().heartbeat.deadtime;
-      const answer = await deps.rpc().ask(member, DEFINITION_QUESTION, { digest }, timeout);
-      const text = answer instanceof Error ? undefined : (answer as { readonly text?: unknown }).text;
-      if (typeof text === 'string') return text;
-    }
-    return undefined;
-  }
+  const others = (): readonly Member[] =>
+    (agreement().activeView?.members ?? []).filter((one) => !sameMember(one, self));
+  /** The records that are being replicated. A second report must not pass the check against the old value. */
+  const replicating = new Map<string, Promise<unknown>>();
 
   /** The other member whose libvirt runs the guest. No answer in time proves nothing: only the ledger counts. */
   async function runsOn(guest: string): Promise<string | undefined> {
-    const members = agreement().activeView?.members ?? [];
     const told = await Promise.all(
-      members
-        .filter((one) => !sameMember(one, self))
-        .map(async (member) => {
-          const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, RUNNING_WITHIN);
-          const runs = !(answer instanceof Error) && (answer as { readonly runs?: unknown }).runs === true;
-          return runs ? [deps.nodeName(member.id)] : [];
-        }),
+      others().map(async (member) => {
+        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, RUNNING_WITHIN);
+        const runs = !(answer instanceof Error) && (answer as { readonly runs?: unknown }).runs === true;
+        return runs ? [deps.nodeName(member.id)] : [];
+      }),
     );
     return told.flat()[0];
   }
 
-  const definitions = createGuestDefinitions({
-    ...{ nodeName: node.self.name, folder: `${state ?? ''}/definitions`, ledger, epoch, fetch },
-    ...{ files, clock, log: node.log },
-    isManaged: (guest) => kept().has(guest),
-    tell: (report) => deps.rpc().tell(report),
+  const { log, ports } = node;
+  const nodeName = node.self.name;
+  const peers = createPeers({ nodeName, members: others, epoch, ledger, rpc: deps.rpc, clock });
+  const store = createTextStore({
+    directory: folders.state,
+    files,
+    ledger,
+    guests: () => kept().keys(),
+    fetch: peers.fetch,
+    clock,
+    log,
+  });
+  const synchronizer = createSynchronizer({
+    self: self.id,
+    nodeName,
+    ledger,
+    store,
+    peers,
+    baselines: createBaselines(files, folders.state),
+    ports,
+    emit: (event) => node.events.emit(event),
+    guests: kept,
+    isMember: () => epoch() !== undefined,
+    polled: createGuestWarnings(deps),
   });
   const care: NodeGuestCare = createGuestCare({
-    ...{ self: self.id, nodeName: node.self.name, config, ledger, notes, definitions, ports: node.ports },
+    self: self.id,
+    config,
+    ledger,
+    notes,
+    synchronizer,
+    peers,
     runsOn,
-    ...{ emit: (event) => node.events.emit(event), log: node.log },
+    ports,
   });
+
+  async function storeText({ part, text }: Readonly<Record<string, unknown>>): Promise<void> {
+    const known = PARTS.find((one) => one === part);
+    if (state === undefined || known === undefined || typeof text !== 'string') return;
+    await store
+      .put(known, text)
+      .catch((error: unknown) => log.warn({ error }, 'cannot store the state of a guest'));
+  }
 
   /** Removes the records of guests that are no longer managed. */
   function forget(): void {
@@ -134,35 +161,49 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       return { allowed: false, message: `${guest} ${runsThere(there)}. Look at: picket status` };
     },
     async answer(question, argument) {
-      if (question !== DEFINITION_QUESTION && question !== RUNNING_QUESTION)
-        return commands.answer(question, argument);
-      const { digest, guest } = argument as { readonly digest?: unknown; readonly guest?: unknown };
-      if (question === RUNNING_QUESTION) {
-        const found = kept().get(String(guest));
-        return found === undefined ? {} : { runs: await runsHere(node.ports, found.resource) };
+      const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;
+      const guest = String(fields['guest']);
+      switch (question) {
+        case RUNNING_QUESTION: {
+          const found = kept().get(guest)?.resource;
+          return found === undefined
+            ? {}
+            : { runs: await runsHere(await libvirtOf(ports, found.attributes), guest) };
+        }
+        case DEFINITION_QUESTION:
+          return { text: await store.read(String(fields['digest'])) };
+        case STORE_QUESTION:
+          await storeText(fields);
+          return { stores: true };
+        case SYNC_QUESTION:
+          await synchronizer.sync(guest, 'flush');
+          return { digests: digestsOf(ledger(), guest) };
+        default:
+          return commands.answer(question, argument);
       }
-      const text = typeof digest === 'string' ? await definitions.textOf(digest) : undefined;
-      return text === undefined ? {} : { text };
     },
     care,
     async begin() {
       if (state === undefined) return;
       await notes.begin();
       await notes.managed(config());
+      synchronizer.start();
     },
     told(key, text) {
-      const guest = guestName(key);
-      const next = nextGuestRecord(guestRecord(ledger(), guest), text, clock.wall());
-      if (next !== undefined && kept().has(guest))
-        void agreement()
-          .replicate(new Map([[guestKey(guest), next]]))
-          .then(() => care.follow());
+      const done = Promise.resolve(replicating.get(key)).then(async () => {
+        const next = nextGuestRecord(ledger(), key, text, clock.wall());
+        if (next !== undefined && kept().has(guestName(key)))
+          await agreement().replicate(new Map([[key, next]]));
+        if (replicating.get(key) === done) replicating.delete(key);
+      });
+      replicating.set(key, done);
     },
     follow() {
       if (state === undefined) return;
       care.follow();
+      synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
     },
-    stop: () => definitions.stop(),
+    stop: () => synchronizer.stop(),
   };
 }

@@ -1,62 +1,116 @@
-/** Ledger record of a guest's definition (`guest:NAME`): which text is the newest. See guests/definitions.ts. Pure. */
+/** Ledger records of a guest: the digests of its newest state, and the disk images that it used last. Pure. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
-/** Value of the record. */
+/** The kinds of state that are stored as texts on every member. See guests/text-store.ts. */
+export const PARTS = ['definition', 'snapshots', 'firmware'] as const;
+export type Part = (typeof PARTS)[number];
+
 export interface GuestRecord {
-  /** SHA-256 of the definition, in hex. */
+  /** SHA-256 of the text, in hex. */
   readonly digest: string;
-  /** Digests of earlier definitions, newest first: a node that has one of these is behind. */
+  /** Digests of earlier definitions, newest first, for nodes that have no baseline yet and for released versions. */
   readonly earlier: readonly string[];
   /** Wall-clock ms. */
   readonly at: Millis;
-  /** Name of the node that the definition comes from. */
+  /** Name of the node that the text comes from. */
   readonly by: string;
 }
 
-const GUEST = 'guest:';
+export interface UsedDisk {
+  readonly target: string;
+  /** The image that the guest wrote to. */
+  readonly source: string;
+  readonly backing: readonly string[];
+  /** Images that the disk was switched away from while the guest ran. They lack its later writes. */
+  readonly former: readonly string[];
+  /** The destination of a block job that was in progress. */
+  readonly mirror?: string;
+}
+
+/** What the guest used when it last ran. */
+export interface UsageRecord {
+  /** Name of the node that ran it. */
+  readonly by: string;
+  /** When it started there or last switched an image (wall-clock ms). */
+  readonly since: Millis;
+  readonly disks: readonly UsedDisk[];
+  /** The kinds of consoles that had a password. */
+  readonly consoles: readonly string[];
+  /** During a block job, the digest of the definition. A later edit shows that an operator has chosen the image. */
+  readonly jobDefinition?: string;
+}
+
+/** Released versions know only `guest:`. They pass the other records on unchanged. */
+const PREFIXES = {
+  definition: 'guest:',
+  snapshots: 'guest-snapshots:',
+  firmware: 'guest-firmware:',
+  usage: 'guest-usage:',
+} as const;
 const EARLIER_KEPT = 8;
 
-export function guestKey(guest: string): string {
-  return `${GUEST}${guest}`;
+export function guestKey(guest: string, kind: Part | 'usage' = 'definition'): string {
+  return `${PREFIXES[kind]}${guest}`;
 }
 
 export function isGuestKey(key: string): boolean {
-  return key.startsWith(GUEST);
+  return Object.values(PREFIXES).some((prefix) => key.startsWith(prefix));
 }
 
 export function guestName(key: string): string {
-  return key.slice(GUEST.length);
+  return key.slice(key.indexOf(':') + 1);
 }
 
-export function guestRecord(ledger: Ledger, guest: string): GuestRecord | undefined {
-  return (ledger.get(guestKey(guest))?.value ?? undefined) as GuestRecord | undefined;
+export function guestRecord(
+  ledger: Ledger,
+  guest: string,
+  part: Part = 'definition',
+): GuestRecord | undefined {
+  return (ledger.get(guestKey(guest, part))?.value ?? undefined) as GuestRecord | undefined;
 }
 
-/** The record after a member's report; undefined when the text is none, or says nothing new. */
+export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefined {
+  const value = ledger.get(guestKey(guest, 'usage'))?.value;
+  return isUsage(value) ? value : undefined;
+}
+
+/** A member's report of a text that it has stored. */
+export interface TextReport extends Pick<GuestRecord, 'digest' | 'by'> {
+  /** The digest that this text replaces, or empty for the first one. Released versions omit it. */
+  readonly replaces?: string;
+}
+
+/** The value of the record after a member's report; undefined when the report is invalid, redundant or outdated. */
 export function nextGuestRecord(
-  before: GuestRecord | undefined,
+  ledger: Ledger,
+  key: string,
   text: string,
   at: Millis,
-): GuestRecord | undefined {
-  const told = readWord(text);
-  if (told === undefined || told.digest === before?.digest) return undefined;
-  const earlier = before === undefined ? [] : [before.digest, ...before.earlier];
-  return {
-    ...told,
-    at,
-    earlier: earlier.filter((digest) => digest !== told.digest).slice(0, EARLIER_KEPT),
-  };
+): GuestRecord | UsageRecord | undefined {
+  const report = parsed(text);
+  if (key.startsWith(PREFIXES.usage)) return isUsage(report) ? report : undefined;
+  const before = (ledger.get(key)?.value ?? undefined) as GuestRecord | undefined;
+  const { digest, by, replaces } = (report ?? {}) as Partial<TextReport>;
+  if (typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest) || typeof by !== 'string')
+    return undefined;
+  if (digest === before?.digest || (replaces !== undefined && replaces !== (before?.digest ?? '')))
+    return undefined;
+  const hasHistory = before !== undefined && key.startsWith(PREFIXES.definition);
+  const earlier = hasHistory ? [before.digest, ...before.earlier] : [];
+  return { digest, by, at, earlier: earlier.filter((one) => one !== digest).slice(0, EARLIER_KEPT) };
 }
 
-/** A member's report about a definition that it has stored. */
-export type KeptDefinition = Pick<GuestRecord, 'digest' | 'by'>;
+function isUsage(value: unknown): value is UsageRecord {
+  const { by, since, disks, consoles } = (value ?? {}) as Partial<UsageRecord>;
+  return (
+    typeof by === 'string' && typeof since === 'number' && Array.isArray(disks) && Array.isArray(consoles)
+  );
+}
 
-function readWord(text: string): KeptDefinition | undefined {
+function parsed(text: string): unknown {
   try {
-    const { digest, by } = JSON.parse(text) as Partial<KeptDefinition>;
-    const fits = typeof digest === 'string' && /^[0-9a-f]{64}$/.test(digest) && typeof by === 'string';
-    return fits ? { digest, by } : undefined;
+    return JSON.parse(text);
   } catch {
     return undefined;
   }

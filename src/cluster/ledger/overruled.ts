@@ -5,16 +5,17 @@
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { isGuestKey } from './guest-records.ts';
 import { isServiceKey } from './records.ts';
 
 type Side = Pick<Acceptance, 'member' | 'ledger'>;
 
-/** The ledgers, without the service entries of those that another one overrules. */
+/** The ledgers, without the service entries and guest records of those that another one overrules. */
 export function withoutOverruled(sides: readonly Side[]): readonly Ledger[] {
   return sides.map((side) => {
     const fencers = sides.filter((other) => overrules(other, side) && !overrules(side, other));
     const isVoid = (key: string): boolean =>
-      isServiceKey(key) && fencers.some(({ ledger }) => ledger.has(key));
+      (isServiceKey(key) || isGuestKey(key)) && fencers.some(({ ledger }) => ledger.has(key));
     return fencers.length === 0 ? side.ledger : new Map([...side.ledger].filter(([key]) => !isVoid(key)));
   });
 }

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { createGuestCare } from '#src/cluster/guests/care.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
-import { SILENT } from '#test/host/silent-log.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const START = {
@@ -12,10 +11,11 @@ const START = {
 } as never as Operation;
 
 /** The start of a guest that runs there; and what was done for it, in order. */
-async function start(there: string | undefined) {
+async function start(there: string | undefined, outdated?: string) {
   const done: string[] = [];
   const care = createGuestCare({
-    ...({ self: 1, nodeName: 'n1', ledger: () => new Map(), emit: () => {}, log: SILENT } as const),
+    self: 1,
+    ledger: () => new Map(),
     config: () => ({ services: [] }),
     notes: {
       begin: async () => {},
@@ -23,7 +23,8 @@ async function start(there: string | undefined) {
       admit: async (guest, what) => void done.push(`${guest} may ${what}`),
       done: async (guest, what) => void done.push(`${guest} may not ${what}`),
     },
-    definitions: { isOlder: () => false, keep: async () => {} } as never,
+    synchronizer: { sync: async () => ({ outdated, problems: [] }), exclusive: async () => undefined },
+    peers: { collect: async () => {} },
     runsOn: async () => there,
     ports: {
       ...virshPorts(async () => ({ kind: 'exited', code: 0, stdout: '<domain/>', stderr: '' }) as never),
@@ -59,14 +60,8 @@ test('what runs on another node is not started a second time', async () => {
   expect(done).toEqual(['web may start', 'web may not start']);
 });
 
-test('the definition of a guest that is found running is kept at the first look, then at thorough ones', async () => {
-  const looks: string[] = [];
-  let depth = 0;
-  const agent = { monitor: async () => ({ status: 'running' }) };
-  const agents = guardGuests(
-    { agents: { types: ['vm'], find: () => agent as never }, guestsFolder: '/guests' },
-    () => ({ looked: () => looks.push(`at depth ${depth}`) }) as never,
-  );
-  for (depth of [0, 0, 10, 0]) await agents.find('vm')?.monitor(START, depth);
-  expect(looks).toEqual(['at depth 0', 'at depth 10']);
+test('a guest does not start on a node that could not get its newest state', async () => {
+  const { result, done } = await start(undefined, 'cannot update its definition');
+  expect(result).toMatchObject({ ok: false, reason: 'cannot update its definition' });
+  expect(done).not.toContain('started');
 });

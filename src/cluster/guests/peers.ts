@@ -1,0 +1,126 @@
+/** Exchanges the state of guests with the other members, and records it in the ledger. */
+import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
+import { DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION } from '#src/cluster/api/member-questions.ts';
+import {
+  guestKey,
+  guestRecord,
+  PARTS,
+  type Part,
+  type TextReport,
+  type UsageRecord,
+  usageRecord,
+} from '#src/cluster/ledger/guest-records.ts';
+import { factReport } from '#src/cluster/ledger/publisher.ts';
+import type { HostGuests } from '#src/guests/guest-types.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
+import { checksum } from '#src/wire/checksum.ts';
+
+export interface PeersDeps {
+  readonly nodeName: string;
+  /** The other members of the active view. */
+  readonly members: () => readonly Member[];
+  readonly epoch: () => Epoch | undefined;
+  readonly ledger: () => Ledger;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
+  readonly clock: Clock;
+}
+
+/** The digests that a member's ledger has for a guest. */
+export type Digests = { readonly [part in Part]?: string | undefined };
+
+/** No method rejects. */
+export interface Peers {
+  fetch(digest: string): Promise<string | undefined>;
+  /** Sends a text to all members and then records it, unless the record is no longer `replaces`. True when recorded. */
+  publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean>;
+  publishUsage(guest: string, usage: UsageRecord): Promise<boolean>;
+  /** Has all members record their changes to a guest, and waits until this node's ledger has them. */
+  collect(guest: string): Promise<void>;
+  /** The members that run a released version, which copies only definitions. */
+  outdated(): Promise<readonly NodeId[]>;
+  /** The definition that libvirt has on such a member. */
+  definitionOn(node: NodeId, guest: string): Promise<string | undefined>;
+}
+
+const TIMEOUT: Millis = 5_000;
+const POLL: Millis = 10;
+
+export function digestsOf(ledger: Ledger, guest: string): Digests {
+  return Object.fromEntries(PARTS.map((part) => [part, guestRecord(ledger, guest, part)?.digest]));
+}
+
+export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: PeersDeps): Peers {
+  /** Whether each member's current daemon stores state. */
+  const versions = new Map<NodeId, { readonly incarnation: string; readonly stores: boolean }>();
+
+  async function until(isDone: () => boolean): Promise<boolean> {
+    const end = clock.now() + TIMEOUT;
+    while (!isDone() && clock.now() < end && epoch() !== undefined) await pause(clock, POLL);
+    return isDone();
+  }
+
+  async function report(key: string, fact: object): Promise<boolean> {
+    const current = epoch();
+    return current !== undefined && (await rpc().tell(factReport(current, key, fact)));
+  }
+
+  async function isOutdated(member: Member): Promise<boolean> {
+    const incarnation = JSON.stringify(member.incarnation);
+    const known = versions.get(member.id);
+    if (known?.incarnation === incarnation) return !known.stores;
+    const answer = await rpc().ask(member, STORE_QUESTION, {}, TIMEOUT);
+    if (answer instanceof Error) return false;
+    const stores = (answer as { readonly stores?: unknown }).stores === true;
+    versions.set(member.id, { incarnation, stores });
+    return !stores;
+  }
+
+  return {
+    async fetch(digest) {
+      for (const member of members()) {
+        const answer = await rpc().ask(member, DEFINITION_QUESTION, { digest }, TIMEOUT);
+        const text = answer instanceof Error ? undefined : (answer as { readonly text?: unknown }).text;
+        if (typeof text === 'string') return text;
+      }
+      return undefined;
+    },
+    async publish(guest, part, text, replaces) {
+      // The text goes first: a record of a text that only a crashed node has would prevent the failover.
+      await Promise.all(
+        members().map((member) => rpc().ask(member, STORE_QUESTION, { part, text }, TIMEOUT)),
+      );
+      const fact: TextReport = { digest: checksum(text), by: nodeName, replaces };
+      const recorded = (): string => guestRecord(ledger(), guest, part)?.digest ?? '';
+      if (await report(guestKey(guest, part), fact)) await until(() => recorded() !== replaces);
+      return recorded() === fact.digest;
+    },
+    async publishUsage(guest, usage) {
+      const isRecorded = (): boolean =>
+        JSON.stringify(usageRecord(ledger(), guest)) === JSON.stringify(usage);
+      return (await report(guestKey(guest, 'usage'), usage)) && until(isRecorded);
+    },
+    async collect(guest) {
+      const before = digestsOf(ledger(), guest);
+      const answers = await Promise.all(
+        members().map((member) => rpc().ask(member, SYNC_QUESTION, { guest }, TIMEOUT)),
+      );
+      const reported = answers.flatMap((answer) => (answer as { readonly digests?: Digests }).digests ?? []);
+      const changed = PARTS.filter((part) =>
+        reported.some((one) => one[part] !== undefined && one[part] !== before[part]),
+      );
+      await until(() => changed.every((part) => digestsOf(ledger(), guest)[part] !== before[part]));
+    },
+    async outdated() {
+      const found = await Promise.all(
+        members().map(async (member) => ((await isOutdated(member)) ? [member.id] : [])),
+      );
+      return found.flat();
+    },
+    async definitionOn(node, guest) {
+      const member = members().find(({ id }) => id === node);
+      const answer = member === undefined ? {} : await rpc().ask(member, 'guests-here', {}, 2 * TIMEOUT);
+      return (answer as Partial<HostGuests>).guests?.find(({ name }) => name === guest)?.definition;
+    },
+  };
+}

@@ -1,0 +1,78 @@
+/** Chooses the images that a guest starts from, and refuses the start when newer data may exist elsewhere. */
+import {
+  guestName,
+  guestRecord,
+  isGuestKey,
+  type UsageRecord,
+  usageRecord,
+} from '#src/cluster/ledger/guest-records.ts';
+import { type DiskImage, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
+import { findNewerImage, type ImageToStart } from '#src/guests/newer-images.ts';
+import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import { supersededDisks } from './sync-rules.ts';
+
+/** Returns the definition file with the images that the guest has moved on to; undefined when the file is up to date. */
+export function correctedFile(
+  file: string,
+  definition: string,
+  usage: UsageRecord | undefined,
+): string | undefined {
+  const targets = supersededDisks(diskImages(file), diskImages(definition), usage?.disks ?? []);
+  return targets.length === 0 ? undefined : withImagesOf(definition, file, targets);
+}
+
+export interface StartCheck {
+  readonly guest: string;
+  readonly disks: readonly DiskImage[];
+  readonly ledger: Ledger;
+  readonly commands: Pick<Commands, 'run'>;
+  readonly timeout: Millis;
+}
+
+/** Why the guest must not start from these disks; undefined when it may. Never rejects. */
+export async function whyDisksOutdated({
+  guest,
+  disks,
+  ledger,
+  commands,
+  timeout,
+}: StartCheck): Promise<string | undefined> {
+  const usage = usageRecord(ledger, guest);
+  const used = usage?.disks ?? [];
+  const edit = `virsh edit ${guest}`;
+  const job = used.find(({ mirror }) => mirror !== undefined);
+  if (
+    job !== undefined &&
+    usage?.jobDefinition !== undefined &&
+    usage.jobDefinition === guestRecord(ledger, guest)?.digest
+  )
+    return `a block job was switching disk ${job.target} from ${job.source} to ${job.mirror} when the guest last ran on ${usage.by}, and it may have completed. Select the right image with ${edit}. To keep the first one, make any other change there`;
+  const found = await findNewerImage(commands, {
+    images: disks.map((disk) => imageToStart(disk, usage)),
+    related: used.flatMap(({ source, former }) => [source, ...former]),
+    ignored: imagesOfOthers(ledger, guest),
+    timeout,
+  });
+  if (found === undefined) return undefined;
+  if (found instanceof Error) return `cannot verify that its disk images are current: ${found.message}`;
+  const { kind, target, source, newer } = found;
+  return kind === 'overlay'
+    ? `disk ${target} names ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit}, or move the overlay to another directory to discard that data`
+    : `disk ${target} names ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image with ${edit}. Otherwise run: touch ${source}`;
+}
+
+function imageToStart({ target, source }: DiskImage, usage: UsageRecord | undefined): ImageToStart {
+  const current = usage?.disks.find((disk) => disk.source === source);
+  if (current !== undefined) return { target, source, backing: current.backing, usedAt: usage?.since };
+  // Any overlay of an image that the guest has moved on from has later writes.
+  const isLeft = usage?.disks.some(({ backing }) => backing.includes(source)) === true;
+  return { target, source, backing: [], usedAt: isLeft ? 0 : undefined };
+}
+
+function imagesOfOthers(ledger: Ledger, guest: string): ReadonlySet<string> {
+  const others = new Set([...ledger.keys()].filter(isGuestKey).map(guestName));
+  others.delete(guest);
+  const disks = [...others].flatMap((name) => usageRecord(ledger, name)?.disks ?? []);
+  return new Set(disks.flatMap(({ source, backing }) => [source, ...backing]));
+}

@@ -1,0 +1,72 @@
+/** What the steps that synchronize one guest with the cluster have in common. */
+import type { EventFields } from '#src/cluster/api/event-log.ts';
+import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
+import type { libvirtOf } from '#src/guests/definition-here.ts';
+import type { Clock, Commands, Files } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import type { Baselines } from './baselines.ts';
+import type { Peers } from './peers.ts';
+import type { TextStore } from './text-store.ts';
+
+export interface SyncDeps {
+  readonly self: NodeId;
+  readonly nodeName: string;
+  readonly ledger: () => Ledger;
+  readonly store: TextStore;
+  readonly peers: Peers;
+  readonly baselines: Baselines;
+  readonly ports: {
+    readonly clock: Clock;
+    readonly commands: Commands;
+    readonly files: Pick<Files, 'read' | 'stat'>;
+  };
+  readonly emit: (event: EventFields) => void;
+}
+
+/** `poll` is the background check, `flush` records changes before the guest moves, and `start` precedes a start here. */
+export type Purpose = 'poll' | 'flush' | 'start';
+
+export interface SyncContext extends SyncDeps {
+  readonly guest: string;
+  readonly service: string;
+  readonly purpose: Purpose;
+  readonly virsh: Awaited<ReturnType<typeof libvirtOf>>;
+  /** Whether cluster.xml names a definition file for the guest. */
+  readonly hasFile: boolean;
+  /** The other node that runs the guest according to the ledger. */
+  readonly runsOn: NodeId | undefined;
+  /** Whether this node may supply state that the cluster has no record of, although the guest does not run here. */
+  readonly maySupply: boolean;
+}
+
+/** The largest text, in bytes. It must fit into one message between members. */
+const LONGEST = 4 * 1024 * 1024;
+/** Released versions accept no longer definition. */
+const LONGEST_DEFINITION = 256 * 1024;
+
+/** Makes a local text the cluster's newest, in place of the digest `replaces`. Returns the error, if any. */
+export async function publish(
+  context: SyncContext,
+  part: Part,
+  text: string,
+  replaces: string | undefined,
+): Promise<string | undefined> {
+  const { guest, store, peers, baselines } = context;
+  const digest = checksum(text);
+  if (digest !== guestRecord(context.ledger(), guest, part)?.digest) {
+    const limit = part === 'definition' ? LONGEST_DEFINITION : LONGEST;
+    if (text.length > limit) return `it is larger than ${limit / 1024} KiB`;
+    await store.put(part, text);
+    if (!(await peers.publish(guest, part, text, replaces ?? '')))
+      return 'the cluster has not recorded it yet';
+  }
+  await baselines.update(guest, {
+    [part]: { cluster: digest, local: digest, ...(replaces !== digest && { replaces }) },
+  });
+  return undefined;
+}
+
+export function unavailable(by: string): string {
+  return `only ${by} has the newest version. Bring ${by} back, or remove the guest from cluster.xml and add it again to discard that version`;
+}

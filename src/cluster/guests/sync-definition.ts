@@ -1,0 +1,209 @@
+/** Synchronizes the persistent definition of a guest with the cluster, and records the images that the guest uses. */
+import {
+  type GuestRecord,
+  guestRecord,
+  type UsageRecord,
+  usageRecord,
+} from '#src/cluster/ledger/guest-records.ts';
+import { guardedConsoles } from '#src/guests/console-passwords.ts';
+import {
+  defineHere,
+  definitionWithPasswords,
+  type LocalGuest,
+  readGuest,
+} from '#src/guests/definition-here.ts';
+import { type DiskImage, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import { publish, type SyncContext, unavailable } from './sync-context.ts';
+import { definitionAction, differingDisks, outdatedDisks, usedDisks } from './sync-rules.ts';
+
+export interface DefinitionResult {
+  /** The guest as libvirt has it afterwards; undefined when it is not defined here. */
+  readonly local: LocalGuest | undefined;
+  /** Why the local libvirt lacks the newest definition. */
+  readonly notApplied?: string | undefined;
+  /** Why the cluster lacks the newest definition. */
+  readonly notPublished?: string | undefined;
+}
+
+/** `superseded` is true when this node ran the guest and another node has run it since. */
+export async function syncDefinition(
+  context: SyncContext,
+  local: LocalGuest | undefined,
+  superseded: boolean,
+): Promise<DefinitionResult> {
+  const { guest, purpose, baselines } = context;
+  const record = guestRecord(context.ledger(), guest);
+  if (local === undefined)
+    return record !== undefined && purpose === 'start' ? apply(context, record, local) : { local };
+  const runsHere = local.live !== undefined;
+  if (record === undefined && !runsHere && !context.maySupply) return { local };
+  const digest = checksum(local.definition);
+  const { definition: baseline } = await baselines.get(guest);
+  const differs = record !== undefined && digest !== record.digest;
+  const newest = differs ? await context.store.obtain(record.digest) : undefined;
+  const action = definitionAction({
+    nodeName: context.nodeName,
+    local: digest,
+    record,
+    baseline,
+    runsHere,
+    isUnsafe: newest !== undefined && (await isUnsafe(context, local.definition, newest, superseded)),
+  });
+  if (record === undefined || action === 'publish' || action === 'overrule') {
+    if (action === 'overrule' && newest !== undefined) await saveLoser(context, newest, local.definition);
+    return { local, notPublished: await publish(context, 'definition', local.definition, record?.digest) };
+  }
+  if (action === 'none') {
+    if (baseline?.cluster !== record.digest || baseline.local !== digest)
+      await baselines.update(guest, { definition: { cluster: record.digest, local: digest } });
+    return { local };
+  }
+  if (action === 'yield' && newest !== undefined) await saveLoser(context, local.definition, newest);
+  return apply(context, record, local);
+}
+
+async function isUnsafe(
+  context: SyncContext,
+  edited: string,
+  newest: string,
+  superseded: boolean,
+): Promise<boolean> {
+  const disks = diskImages(edited);
+  // The guest has written to other images since this host made the change, for example a snapshot before a crash.
+  if (superseded && differingDisks(disks, diskImages(newest)).length > 0) return true;
+  if (context.runsOn === undefined) return false;
+  // A released version would overwrite the edit with its own definition.
+  if ((await context.peers.outdated()).includes(context.runsOn)) return true;
+  return outdatedDisks(disks, usageRecord(context.ledger(), context.guest)?.disks ?? []).length > 0;
+}
+
+async function saveLoser(
+  { guest, hasFile, baselines }: SyncContext,
+  loser: string,
+  winner: string,
+): Promise<void> {
+  // With a definition file, nothing but the disk images comes from libvirt's definition.
+  if (hasFile && differingDisks(diskImages(loser), diskImages(winner)).length === 0) return;
+  await baselines.saveReplaced(guest, 'definition', loser);
+}
+
+async function apply(
+  context: SyncContext,
+  record: GuestRecord,
+  local: LocalGuest | undefined,
+): Promise<DefinitionResult> {
+  const { guest, service, nodeName, virsh } = context;
+  const text = await context.store.obtain(record.digest);
+  if (text === undefined) return { local, notApplied: unavailable(record.by) };
+  // Fetching the text takes time, and a change that was made in the meantime must not be overwritten.
+  const now = await readGuest(virsh, guest);
+  if (now.kind === 'silent') return { local, notApplied: now.why };
+  if (now.kind === 'known' && now.definition !== local?.definition)
+    return { local: now, notApplied: 'it is being edited' };
+  const error = await defineHere(virsh, guest, text);
+  if (error !== undefined) {
+    const message = `Cannot update the definition of ${guest} on ${nodeName}: ${error}`;
+    if (context.purpose === 'start')
+      context.emit({ name: 'guest.define-failed', service, node: nodeName, message });
+    return { local, notApplied: error };
+  }
+  const after = await readGuest(virsh, guest);
+  if (after.kind !== 'known') return { local, notApplied: 'libvirt did not confirm the new definition' };
+  await context.baselines.update(guest, {
+    definition: { cluster: record.digest, local: checksum(after.definition) },
+  });
+  const message = `Updated the definition of ${guest} on ${nodeName} from ${record.by}`;
+  context.emit({ name: 'guest.defined', service, node: nodeName, message });
+  return { local: after };
+}
+
+/** The disks of a running guest. `booted` holds the images that its definition named, if it has just been started. */
+export function disksInUse(
+  context: SyncContext,
+  live: string,
+  booted: readonly DiskImage[] | undefined,
+): UsageRecord['disks'] {
+  const recorded = usageRecord(context.ledger(), context.guest)?.disks ?? [];
+  const before = booted?.map((disk) => {
+    const last = recorded.find(({ target }) => target === disk.target);
+    const isContinued = last !== undefined && diskImages(live).some(({ source }) => source === last.source);
+    return { ...disk, former: isContinued ? last.former : [] };
+  });
+  return usedDisks(diskImages(live), before ?? recorded);
+}
+
+/** Corrects a persistent definition that names an image which the running guest has moved on from. */
+export async function followLiveDisks(
+  context: SyncContext,
+  local: LocalGuest,
+  used: UsageRecord['disks'],
+): Promise<LocalGuest> {
+  const { guest, service, nodeName, virsh } = context;
+  const targets = outdatedDisks(diskImages(local.definition), used);
+  if (local.live === undefined || targets.length === 0) return local;
+  const error = await defineHere(virsh, guest, withImagesOf(local.live, local.definition, targets));
+  const after = await readGuest(virsh, guest);
+  if (error !== undefined || after.kind !== 'known')
+    throw new Error(error ?? 'libvirt did not confirm the new definition');
+  const message = `The definition of ${guest} named an outdated image for ${targets.join(', ')}. It now names the image in use`;
+  context.emit({ name: 'guest.defined', service, node: nodeName, message });
+  return after;
+}
+
+interface Observation {
+  readonly disks: UsageRecord['disks'];
+  /** The time before libvirt was asked, so that it precedes any snapshot which `disks` lacks. */
+  readonly readAt: Millis;
+  readonly hasBooted: boolean;
+}
+
+/** Records that this node runs the guest on these disks. Returns false when the cluster has not recorded it. */
+export async function recordUsage(
+  context: SyncContext,
+  local: LocalGuest,
+  { disks, readAt, hasBooted }: Observation,
+): Promise<boolean> {
+  const { guest, nodeName: by } = context;
+  const before = usageRecord(context.ledger(), guest);
+  const secret = local.definition.includes('<graphics')
+    ? await definitionWithPasswords(context.virsh, guest)
+    : undefined;
+  const consoles = secret?.kind === 'known' ? guardedConsoles(secret.definition) : [];
+  const job = disks.some(({ mirror }) => mirror !== undefined) && {
+    jobDefinition: guestRecord(context.ledger(), guest)?.digest ?? '',
+  };
+  const usage: UsageRecord = { by, since: before?.since ?? 0, disks, consoles, ...job };
+  if (!hasBooted && JSON.stringify(usage) === JSON.stringify(before)) return true;
+  return context.peers.publishUsage(guest, { ...usage, since: readAt });
+}
+
+/** Records that a block job ended with the guest. The definition on the node that ran it shows the outcome. */
+export async function recordJobEnded(
+  { guest, ledger, peers }: SyncContext,
+  readAt: Millis,
+): Promise<boolean> {
+  const before = usageRecord(ledger(), guest);
+  if (before?.jobDefinition === undefined) return true;
+  const { jobDefinition: _, ...usage } = before;
+  return peers.publishUsage(guest, { ...usage, since: readAt });
+}
+
+/**
+ * Records the definition of a node that ran the guest last with a released version. Such a node does not record it at a
+ * stop, so a snapshot from the last 30 seconds would be missing.
+ */
+export async function adoptFromOutdated(
+  { guest, nodeName, ledger, store, peers }: SyncContext,
+  node: NodeId,
+): Promise<void> {
+  const text = (await peers.outdated()).includes(node) ? await peers.definitionOn(node, guest) : undefined;
+  const record = guestRecord(ledger(), guest);
+  if (text === undefined || checksum(text) === record?.digest) return;
+  // The definition was edited on this node after the stop.
+  if (record?.by === nodeName && record.earlier.includes(checksum(text))) return;
+  await store.put('definition', text);
+  await peers.publish(guest, 'definition', text, record?.digest ?? '');
+}

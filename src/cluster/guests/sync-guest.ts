@@ -1,0 +1,102 @@
+/** One round of synchronization between the local libvirt and the cluster, for one guest. */
+import { type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type LocalGuest, readGuest, runsHere } from '#src/guests/definition-here.ts';
+import type { DiskImage } from '#src/guests/disk-images.ts';
+import type { SyncContext } from './sync-context.ts';
+import {
+  disksInUse,
+  followLiveDisks,
+  recordJobEnded,
+  recordUsage,
+  syncDefinition,
+} from './sync-definition.ts';
+import { syncFirmware, syncSnapshots } from './sync-state.ts';
+
+export interface SyncResult {
+  /** The guest as libvirt has it afterwards; undefined when it is not defined here or libvirt did not respond. */
+  readonly local?: LocalGuest | undefined;
+  /** Why libvirt could not be asked. */
+  readonly silent?: string;
+  /** Why the guest must not start here: this node has outdated state. */
+  readonly outdated?: string | undefined;
+  /** State that could not be copied, as sentences for status. */
+  readonly problems: readonly string[];
+  /** Whether the cluster has yet to record the disks in use. */
+  readonly isPending?: boolean;
+}
+
+/** `booted` holds the images that the definition named, if the guest has just been started. Rejects on disk errors. */
+export async function syncGuest(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
+  const { guest, nodeName, baselines } = context;
+  const readAt = context.ports.clock.wall();
+  const found = await readGuest(context.virsh, guest);
+  if (found.kind === 'silent') return { silent: found.why, problems: [] };
+  let local = found.kind === 'known' ? found : undefined;
+  const { ranHere } = await baselines.get(guest);
+  if (await isInTransit(context, local, ranHere !== undefined)) {
+    if (context.purpose !== 'start' || local === undefined) return { local, problems: [] };
+    // The agent destroys a leftover copy before it boots the guest.
+    local = { ...local, live: undefined };
+  }
+
+  const usage = usageRecord(context.ledger(), guest);
+  const isTakenOver = context.runsOn !== undefined || (usage?.by !== nodeName && usageId(usage) !== ranHere);
+  const disks = local?.live === undefined ? undefined : disksInUse(context, local.live, booted);
+  const ranLast = disks !== undefined || (local !== undefined && ranHere !== undefined && !isTakenOver);
+  // The snapshots and the firmware state disappear when a guest is undefined, and must then be restored.
+  if (local === undefined) await baselines.update(guest, { ranHere: undefined });
+  if (disks !== undefined && (ranHere === undefined || usage?.by !== nodeName))
+    await baselines.update(guest, { ranHere: usageId(usage) });
+
+  if (local !== undefined && disks !== undefined) local = await followLiveDisks(context, local, disks);
+  const definition = await syncDefinition(context, local, ranHere !== undefined && !ranLast);
+  local = definition.local;
+  if (local === undefined)
+    return { outdated: problem('update its definition', definition.notApplied), problems: [] };
+  if (!ranLast && definition.notApplied === undefined) await baselines.update(guest, { ranHere: undefined });
+
+  // The usage record vouches for the recorded definition, so it must not get ahead of it.
+  const observation = disks && { disks, readAt, hasBooted: booted !== undefined };
+  const isPending =
+    ranLast &&
+    (definition.notPublished !== undefined ||
+      !(await (observation ? recordUsage(context, local, observation) : recordJobEnded(context, readAt))));
+  const firmware = await syncFirmware(context, local, ranLast);
+  const snapshots = await syncSnapshots(context, disks !== undefined, ranLast);
+  const outdated =
+    problem('update its definition', definition.notApplied) ??
+    problem('restore its UEFI variables and TPM state', firmware.notApplied);
+  const problems = [
+    outdated,
+    problem('copy its definition to the other nodes', definition.notPublished),
+    problem('copy its UEFI variables and TPM state to the other nodes', firmware.notPublished),
+    problem('synchronize its snapshot metadata', snapshots),
+  ];
+  return { local, outdated, problems: problems.filter((one) => one !== undefined), isPending };
+}
+
+/** Whether a migration or a start is changing the guest in libvirt, so that what it shows is no operator's edit. */
+async function isInTransit(
+  context: SyncContext,
+  local: LocalGuest | undefined,
+  ranHere: boolean,
+): Promise<boolean> {
+  const entry = serviceEntry(context.ledger(), context.service);
+  const isOwner = entry?.owner === context.self;
+  const isMigrating = entry?.state === 'migrating';
+  if (local?.live === undefined)
+    return context.purpose === 'poll' && (isMigrating || (isOwner && entry.state === 'starting'));
+  if (isMigrating) return context.purpose === 'poll' || !isOwner;
+  if (isOwner && (ranHere || entry.state === 'started')) return false;
+  // A paused copy that a failed migration left behind may have an empty TPM, so its state must not be recorded.
+  return !(await runsHere(context.virsh, context.guest));
+}
+
+function usageId(usage: UsageRecord | undefined): string {
+  return usage === undefined ? '' : `${usage.by} ${usage.since}`;
+}
+
+function problem(action: string, error: string | undefined): string | undefined {
+  return error === undefined ? undefined : `cannot ${action}: ${error}`;
+}

@@ -1,0 +1,104 @@
+/** Decides which of two definitions of a guest is the newer one, and tracks the images that its disks use. Pure. */
+import type { GuestRecord, UsageRecord, UsedDisk } from '#src/cluster/ledger/guest-records.ts';
+import type { DiskImage } from '#src/guests/disk-images.ts';
+import type { Baseline } from './baselines.ts';
+
+export interface DefinitionFacts {
+  readonly nodeName: string;
+  /** The digest of the definition in the local libvirt. */
+  readonly local: string;
+  readonly record: GuestRecord | undefined;
+  readonly baseline: Baseline['definition'];
+  readonly runsHere: boolean;
+  /** Whether a local change would be unsafe to adopt, such as one that switches a disk back to an outdated image. */
+  readonly isUnsafe: boolean;
+}
+
+/**
+ * `publish` makes the local definition the cluster's, and `apply` does the reverse. `overrule` and `yield` do the same
+ * when both have changed, and save the definition that loses.
+ */
+export type DefinitionAction = 'none' | 'publish' | 'apply' | 'overrule' | 'yield';
+
+export function definitionAction({
+  nodeName,
+  local,
+  record,
+  baseline,
+  runsHere,
+  isUnsafe,
+}: DefinitionFacts): DefinitionAction {
+  if (record === undefined) return 'publish';
+  if (local === record.digest) return 'none';
+  if (baseline === undefined) {
+    if (runsHere) return 'publish';
+    return record.earlier.includes(local) ? 'apply' : 'yield';
+  }
+  // A change is lost from the ledger when this node recorded it alone and was then fenced.
+  const isLost = record.digest === baseline.replaces && !record.earlier.includes(baseline.cluster);
+  const isBehind = baseline.cluster !== record.digest && !isLost;
+  if (local === baseline.local && !isLost) return isBehind ? 'apply' : 'none';
+  // This node may have stopped between recording its own change and updating its baseline.
+  const isConflict = isBehind && record.by !== nodeName;
+  if (runsHere) return isConflict ? 'overrule' : 'publish';
+  return isConflict || isUnsafe ? 'yield' : 'publish';
+}
+
+const FORMER_KEPT = 8;
+
+/** `before` holds the disks of the previous record, or those that the definition named when the guest booted. */
+export function usedDisks(
+  live: readonly DiskImage[],
+  before: readonly Pick<UsedDisk, 'target' | 'source' | 'former'>[],
+): readonly UsedDisk[] {
+  return live.map((disk) => {
+    const last = before.find(({ target }) => target === disk.target);
+    const earlier = new Set(last === undefined ? [] : [last.source, ...last.former]);
+    const former = [...earlier].filter((source) => source !== disk.source);
+    // The oldest image is always kept, because a definition file may still name it.
+    const kept =
+      former.length > FORMER_KEPT ? [...former.slice(0, FORMER_KEPT - 1), ...former.slice(-1)] : former;
+    return { ...disk, former: kept };
+  });
+}
+
+/** The targets of the disks that name an image which the guest has moved on from. */
+export function outdatedDisks(disks: readonly DiskImage[], used: UsageRecord['disks']): readonly string[] {
+  return disks
+    .filter(({ target, source }) => {
+      const last = used.find((one) => one.target === target);
+      return last !== undefined && [...last.former, ...last.backing].includes(source);
+    })
+    .map(({ target }) => target);
+}
+
+/** The targets of the disks that both lists have, with different images. */
+export function differingDisks(one: readonly DiskImage[], other: readonly DiskImage[]): readonly string[] {
+  return one
+    .filter((disk) => other.some(({ target, source }) => target === disk.target && source !== disk.source))
+    .map(({ target }) => target);
+}
+
+/**
+ * The targets of the disks that must not start as a definition file names them. An image that the guest has never used
+ * is an operator's choice. Any other image is replaced by the one in the cluster's definition.
+ */
+export function supersededDisks(
+  file: readonly DiskImage[],
+  cluster: readonly DiskImage[],
+  used: UsageRecord['disks'],
+): readonly string[] {
+  const known = [
+    ...outdatedDisks(file, used),
+    ...outdatedDisks(
+      file,
+      cluster.map((disk) => ({ ...disk, former: [] })),
+    ),
+  ];
+  const unchanged = file.filter(({ target, source }) =>
+    used.some((one) => one.target === target && one.source === source),
+  );
+  return differingDisks(file, cluster).filter(
+    (target) => known.includes(target) || unchanged.some((one) => one.target === target),
+  );
+}

@@ -1,0 +1,123 @@
+/**
+ * Synchronizes the snapshot metadata and the firmware state of a guest. Both belong to the node that ran the guest last.
+ * Other nodes get them only when the guest arrives, so that an operator cannot revert a snapshot of an image that is in use.
+ */
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { LocalGuest } from '#src/guests/definition-here.ts';
+import { firmwarePaths, readFirmware, writeFirmware } from '#src/guests/firmware-state.ts';
+import {
+  defineSnapshots,
+  readSnapshots,
+  removeSnapshots,
+  type Snapshot,
+  snapshotId,
+} from '#src/guests/snapshot-metadata.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import { publish, type SyncContext, unavailable } from './sync-context.ts';
+
+/** `ranLast` is true when no other node has run the guest since this one did. Returns the error, if any. */
+export async function syncSnapshots(
+  context: SyncContext,
+  runsHere: boolean,
+  ranLast: boolean,
+): Promise<string | undefined> {
+  const { guest, purpose, baselines, virsh } = context;
+  const record = guestRecord(context.ledger(), guest, 'snapshots');
+  const { snapshots: baseline } = await baselines.get(guest);
+  const isCurrent = ranLast && baseline?.cluster === record?.digest;
+  if (record !== undefined && !isCurrent) {
+    if (!runsHere && purpose !== 'start') return undefined;
+    const error = await restoreSnapshots(context, record.digest, record.by);
+    if (error !== undefined) return error;
+  }
+  if (!ranLast && !(record === undefined && context.maySupply)) return undefined;
+  const local = await readSnapshots(virsh, guest);
+  if (local instanceof Error) return local.message;
+  if (record === undefined && local.length === 0) return undefined;
+  const error = await publish(context, 'snapshots', JSON.stringify(local), record?.digest);
+  if (error === undefined) await baselines.update(guest, { snapshotIds: local.map(snapshotId) });
+  return error;
+}
+
+/** Snapshots that the cluster never had are kept, because their metadata exists nowhere else. */
+async function restoreSnapshots(
+  context: SyncContext,
+  digest: string,
+  by: string,
+): Promise<string | undefined> {
+  const { guest, baselines, virsh } = context;
+  const text = await context.store.obtain(digest);
+  if (text === undefined) return unavailable(by);
+  const wanted = JSON.parse(text) as readonly Snapshot[];
+  const local = await readSnapshots(virsh, guest);
+  if (local instanceof Error) return local.message;
+  const { snapshotIds: shared = [] } = await baselines.get(guest);
+  const ids = wanted.map(snapshotId);
+  if (JSON.stringify(local) !== text) {
+    // libvirt refuses to redefine a snapshot as a different one of the same name, so those are removed first.
+    const obsolete = local.filter((one) => [...shared, ...ids].includes(snapshotId(one)));
+    await baselines.update(guest, { snapshots: undefined });
+    const error =
+      (await removeSnapshots(virsh, guest, obsolete)) ?? (await defineSnapshots(virsh, guest, wanted));
+    if (error !== undefined) return error;
+  }
+  await baselines.update(guest, { snapshots: { cluster: digest, local: digest }, snapshotIds: ids });
+  return undefined;
+}
+
+/**
+ * Removes the snapshot metadata before a migration, because libvirt does not migrate a domain that has any. The node that
+ * runs the guest afterwards restores it, even if this daemon dies in between. Returns the error, if any.
+ */
+export async function detachSnapshots(context: SyncContext): Promise<string | undefined> {
+  const { guest, virsh } = context;
+  const local = await readSnapshots(virsh, guest);
+  // libvirt itself refuses the migration if snapshots remain.
+  if (local instanceof Error || !local.some(({ kind }) => kind === 'snapshot')) return undefined;
+  if ((await context.peers.outdated()).length > 0)
+    return 'a node runs a version of Picket that cannot restore its snapshots. Upgrade all nodes, or use picket relocate';
+  if (guestRecord(context.ledger(), guest, 'snapshots')?.digest !== checksum(JSON.stringify(local)))
+    return 'the cluster has not recorded its snapshots yet';
+  await context.baselines.update(guest, { snapshots: undefined });
+  return removeSnapshots(
+    virsh,
+    guest,
+    local.filter(({ kind }) => kind === 'snapshot'),
+  );
+}
+
+export interface FirmwareResult {
+  readonly notApplied?: string | undefined;
+  readonly notPublished?: string | undefined;
+}
+
+export async function syncFirmware(
+  context: SyncContext,
+  { definition, live }: LocalGuest,
+  ranLast: boolean,
+): Promise<FirmwareResult> {
+  const { guest, purpose, baselines, ports } = context;
+  const paths = firmwarePaths(live ?? definition);
+  const record = guestRecord(context.ledger(), guest, 'firmware');
+  // A guest that has never run in the cluster may have its firmware state on any node.
+  const isFirst = record === undefined && context.maySupply;
+  if (paths.length === 0 || !(ranLast || isFirst || purpose === 'start')) return {};
+  const text = await readFirmware(ports.commands, paths);
+  if (text instanceof Error)
+    return ranLast || record === undefined ? { notPublished: text.message } : { notApplied: text.message };
+  const { firmware: baseline } = await baselines.get(guest);
+  const isChanged = checksum(text) !== baseline?.local;
+  if (record === undefined || (ranLast && (isChanged || live !== undefined)))
+    return record === undefined && text === ''
+      ? {}
+      : { notPublished: await publish(context, 'firmware', text, record?.digest) };
+  if (purpose !== 'start' || checksum(text) === record.digest) return {};
+  const newest = await context.store.obtain(record.digest);
+  if (newest === undefined) return { notApplied: unavailable(record.by) };
+  // The keys in a TPM cannot be recreated, so state that the cluster never had is kept.
+  if (isChanged && text !== '') await baselines.saveReplaced(guest, 'firmware', text);
+  const notApplied = await writeFirmware(ports.commands, paths, newest);
+  if (notApplied === undefined)
+    await baselines.update(guest, { firmware: { cluster: record.digest, local: record.digest } });
+  return { notApplied };
+}

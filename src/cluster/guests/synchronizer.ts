@@ -1,0 +1,193 @@
+/**
+ * Keeps the state of all guests synchronized with the cluster. libvirt reports no event for a snapshot or for most
+ * `--config` changes, but it rewrites its own files for each, so those are polled.
+ */
+import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { KeptGuest } from '#src/config/guests.ts';
+import { libvirtFiles, libvirtOf } from '#src/guests/definition-here.ts';
+import type { DiskImage } from '#src/guests/disk-images.ts';
+import { firmwarePaths } from '#src/guests/firmware-state.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
+import { type SyncResult, syncGuest } from './sync-guest.ts';
+
+export interface SynchronizerDeps extends SyncDeps {
+  readonly guests: () => ReadonlyMap<string, KeptGuest>;
+  /** Whether this node is in an active view. Without one, its ledger may be outdated. */
+  readonly isMember: () => boolean;
+  /** Called after each background round, and without a result when the guest is no longer managed. */
+  readonly polled: (
+    guest: string,
+    round?: { readonly context: SyncContext; readonly result: SyncResult },
+  ) => void;
+}
+
+export interface Synchronizer {
+  /** Runs a round now. `booted`: see syncGuest. Never rejects. */
+  sync(guest: string, purpose: Purpose, booted?: readonly DiskImage[]): Promise<SyncResult>;
+  /** Runs `work` between two rounds. Resolves with undefined for a guest that is not managed. */
+  exclusive<T>(
+    guest: string,
+    work: (context: SyncContext) => Promise<T>,
+    purpose?: Purpose,
+  ): Promise<T | undefined>;
+  /** Call this when the ledger has changed. */
+  follow(): void;
+  start(): void;
+  stop(): void;
+}
+
+const POLL: Millis = 1_000;
+/** The longest time between two rounds, for changes that libvirt's files do not show. */
+const REFRESH: Millis = 30_000;
+/** The same for a running guest with firmware state, and after a round that failed. */
+const REFRESH_SOON: Millis = 5_000;
+const RUNNING_STATES = ['started', 'migrating', 'checking', 'stopping'];
+
+interface Tracked {
+  queue: Promise<unknown>;
+  isMigrating: boolean;
+  isPolling: boolean;
+  fingerprint: string;
+  due: Millis;
+}
+
+export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
+  const { clock, files } = deps.ports;
+  const tracked = new Map<string, Tracked>();
+  let timer: Cancel = () => {};
+  let isReconciling = false;
+
+  function track(guest: string): Tracked {
+    const state = tracked.get(guest) ?? {
+      queue: Promise.resolve(),
+      isMigrating: false,
+      isPolling: false,
+      fingerprint: '',
+      due: 0,
+    };
+    tracked.set(guest, state);
+    return state;
+  }
+
+  function exclusive<T>(
+    guest: string,
+    work: (context: SyncContext) => Promise<T>,
+    purpose: Purpose = 'flush',
+  ): Promise<T | undefined> {
+    const state = track(guest);
+    const result = state.queue.then(async () => {
+      const kept = deps.guests().get(guest);
+      if (kept === undefined) return undefined;
+      const {
+        service,
+        resource: { attributes },
+      } = kept;
+      const virsh = await libvirtOf(deps.ports, attributes);
+      const entry = serviceEntry(deps.ledger(), service);
+      const isElsewhere =
+        entry !== undefined && entry.owner !== deps.self && RUNNING_STATES.includes(entry.state);
+      const hasFile = (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
+      const ranElsewhere = isElsewhere || ![0, deps.self].includes(entry?.lastOwner ?? 0);
+      const maySupply = purpose === 'start' || (purpose === 'flush' && !ranElsewhere);
+      return work({
+        ...deps,
+        guest,
+        service,
+        purpose,
+        virsh,
+        hasFile,
+        maySupply,
+        runsOn: isElsewhere ? entry.owner : undefined,
+      });
+    });
+    state.queue = result.catch(() => undefined);
+    return result;
+  }
+
+  async function round(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
+    try {
+      return await syncGuest(context, booted);
+    } catch (error) {
+      const outdated = `cannot synchronize its state: ${error instanceof Error ? error.message : String(error)}`;
+      return { outdated, problems: [outdated] };
+    }
+  }
+
+  /** Changes whenever libvirt or the ledger has something new about the guest. */
+  async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
+    const ledger = deps.ledger();
+    const entry = serviceEntry(ledger, service);
+    const records = (['definition', 'usage'] as const).map(
+      (kind) => ledger.get(guestKey(guest, kind))?.value,
+    );
+    const contents = await libvirtFiles(files, guest);
+    return checksum(JSON.stringify([entry?.state, entry?.owner, records, contents]));
+  }
+
+  async function poll(guest: string, kept: KeptGuest, state: Tracked): Promise<void> {
+    const current = await fingerprint(guest, kept);
+    if (current === state.fingerprint && clock.now() < state.due) return;
+    await exclusive(
+      guest,
+      async (context) => {
+        const result = await round(context);
+        const { local, silent, problems, isPending } = result;
+        const hasFirmware = local?.live !== undefined && firmwarePaths(local.live).length > 0;
+        const isUrgent = hasFirmware || silent !== undefined || problems.length > 0 || isPending === true;
+        state.fingerprint = current;
+        state.due = clock.now() + (isUrgent ? REFRESH_SOON : REFRESH);
+        deps.polled(guest, { context, result });
+      },
+      'poll',
+    );
+  }
+
+  function pollOnce(guest: string, kept: KeptGuest): void {
+    const state = track(guest);
+    if (state.isPolling) return;
+    state.isPolling = true;
+    void poll(guest, kept, state).finally(() => {
+      state.isPolling = false;
+    });
+  }
+
+  function tick(): void {
+    timer = clock.after(POLL, tick);
+    if (!deps.isMember()) return;
+    const guests = deps.guests();
+    for (const guest of [...tracked.keys()].filter((one) => !guests.has(one))) {
+      tracked.delete(guest);
+      deps.polled(guest);
+      void deps.baselines.forget(guest);
+    }
+    for (const [guest, kept] of guests) pollOnce(guest, kept);
+    if (isReconciling) return;
+    isReconciling = true;
+    void deps.store.reconcile().finally(() => {
+      isReconciling = false;
+    });
+  }
+
+  return {
+    sync: async (guest, purpose, booted) =>
+      (await exclusive(guest, (context) => round(context, booted), purpose)) ?? { problems: [] },
+    exclusive,
+    follow() {
+      // The snapshot metadata is missing after a migration, so it is restored without waiting for the next poll.
+      for (const [guest, kept] of deps.guests()) {
+        const state = track(guest);
+        const isMigrating = serviceEntry(deps.ledger(), kept.service)?.state === 'migrating';
+        if (state.isMigrating && !isMigrating) {
+          state.due = 0;
+          pollOnce(guest, kept);
+        }
+        state.isMigrating = isMigrating;
+      }
+    },
+    start: tick,
+    stop: () => timer(),
+  };
+}

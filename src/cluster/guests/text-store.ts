@@ -1,0 +1,118 @@
+/**
+ * Stores the definitions, snapshot metadata and firmware state of guests on every member. The ledger holds the digest of
+ * the newest text. The texts are files named by their digest, and a member that lacks one fetches it from another.
+ */
+import { guestRecord, PARTS, type Part } from '#src/cluster/ledger/guest-records.ts';
+import type { Clock, Files, Log, Millis } from '#src/host/ports.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import { checksum } from '#src/wire/checksum.ts';
+
+export interface TextStoreDeps {
+  /** A directory that survives a reboot. */
+  readonly directory: string;
+  readonly files: Pick<Files, 'read' | 'writeDurably' | 'makeFolder' | 'remove' | 'list'>;
+  readonly ledger: () => Ledger;
+  /** The names of the managed guests. */
+  readonly guests: () => Iterable<string>;
+  /** Returns a text from another member, or undefined when none has it. Never rejects. */
+  readonly fetch: (digest: string) => Promise<string | undefined>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly log: Log;
+}
+
+export interface TextStore {
+  /** Writes a text to this node's disk. Rejects when that fails. */
+  put(part: Part, text: string): Promise<void>;
+  /** Returns a text from this node's disk, or undefined. Never rejects. */
+  read(digest: string): Promise<string | undefined>;
+  /** Returns a text from this node's disk or from another member, or undefined. Never rejects. */
+  obtain(digest: string): Promise<string | undefined>;
+  /** Fetches the texts that the ledger names and removes the others. Never rejects. */
+  reconcile(): Promise<void>;
+}
+
+/** A text arrives before its ledger record, so it is kept this long without one. */
+const GRACE: Millis = 60_000;
+
+export function createTextStore(deps: TextStoreDeps): TextStore {
+  const { files, clock } = deps;
+  // libvirt's hook and released versions read the definitions, so nothing else may be in their directory.
+  const definitions = `${deps.directory}/definitions`;
+  const state = `${deps.directory}/state`;
+  const pathOf = (part: Part, digest: string): string =>
+    part === 'definition' ? `${definitions}/${digest}.xml` : `${state}/${digest}.txt`;
+  /** The files on disk, with the time until which each is kept without a record. */
+  let stored: Promise<Map<string, Millis>> | undefined;
+
+  async function list(): Promise<Map<string, Millis>> {
+    const found = new Map<string, Millis>();
+    for (const directory of [definitions, state]) {
+      await files.makeFolder(directory, 0o700);
+      for (const name of await files.list(directory))
+        if (/^[0-9a-f]{64}\.\w+$/.test(name)) found.set(`${directory}/${name}`, clock.now() + GRACE);
+    }
+    return found;
+  }
+
+  function index(): Promise<Map<string, Millis>> {
+    stored ??= list().catch((error: unknown) => {
+      stored = undefined;
+      throw error;
+    });
+    return stored;
+  }
+
+  async function read(digest: string): Promise<string | undefined> {
+    if (!/^[0-9a-f]{64}$/.test(digest)) return undefined;
+    for (const path of [pathOf('definition', digest), pathOf('firmware', digest)]) {
+      const bytes = await files.read(path).catch(() => undefined);
+      const text = bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8');
+      if (text !== undefined && checksum(text) === digest) return text;
+    }
+    return undefined;
+  }
+
+  async function obtain(digest: string): Promise<string | undefined> {
+    const text = (await read(digest)) ?? (await deps.fetch(digest));
+    return text !== undefined && checksum(text) === digest ? text : undefined;
+  }
+
+  async function put(part: Part, text: string): Promise<void> {
+    const have = await index();
+    const path = pathOf(part, checksum(text));
+    if (have.has(path)) have.set(path, clock.now() + GRACE);
+    await files.writeDurably(path, Buffer.from(text), 0o600);
+    have.set(path, clock.now() + GRACE);
+  }
+
+  function recorded(): readonly (readonly [Part, string])[] {
+    return [...deps.guests()].flatMap((guest) =>
+      PARTS.flatMap((part) => {
+        const record = guestRecord(deps.ledger(), guest, part);
+        return record === undefined ? [] : [[part, record.digest] as const];
+      }),
+    );
+  }
+
+  async function reconcile(): Promise<void> {
+    const have = await index();
+    for (const [part, digest] of recorded()) {
+      const text = have.has(pathOf(part, digest)) ? undefined : await obtain(digest);
+      if (text !== undefined) await put(part, text);
+    }
+    const wanted = new Set(recorded().map(([part, digest]) => pathOf(part, digest)));
+    for (const [path, keptUntil] of have) {
+      if (wanted.has(path) || clock.now() < keptUntil) continue;
+      have.delete(path);
+      await files.remove(path);
+    }
+  }
+
+  return {
+    put,
+    read,
+    obtain,
+    reconcile: () =>
+      reconcile().catch((error: unknown) => deps.log.warn({ error }, 'cannot store the state of guests')),
+  };
+}

@@ -1,0 +1,103 @@
+/**
+ * Checks on the storage that the images of a definition hold the guest's latest writes. libvirt reports no event for a
+ * snapshot, so a host can crash before Picket has recorded one. The images themselves are then the only evidence.
+ */
+import type { Commands, Millis } from '#src/host/ports.ts';
+import { runScript } from './shell.ts';
+
+export interface ImageToStart {
+  readonly target: string;
+  readonly source: string;
+  /** The backing chain, as last seen while the guest ran. */
+  readonly backing: readonly string[];
+  /** When the guest was known to write to this image (wall-clock ms); undefined without such a record. */
+  readonly usedAt: Millis | undefined;
+}
+
+export interface ImageSearch {
+  readonly images: readonly ImageToStart[];
+  /** Other images that the guest has used. Their directories are searched too. */
+  readonly related: readonly string[];
+  /** Images of other guests. A guest controls the header of its own raw image, so these prove nothing. */
+  readonly ignored: ReadonlySet<string>;
+  readonly timeout: Millis;
+}
+
+/** `newer` is an overlay of `source`, or a backing image that a block commit wrote to after `source`. */
+export interface NewerImage {
+  readonly kind: 'overlay' | 'backing';
+  readonly target: string;
+  readonly source: string;
+  readonly newer: string;
+}
+
+/** Missing paths are not an error here, because libvirt reports a missing image itself. */
+const LIST = `find -L "$@" -maxdepth 1 -type f -printf '%T@ %p\\n' 2>/dev/null; exit 0`;
+/** A qcow2 header begins with QFI, and holds the name of the backing file between control bytes. */
+const HEADERS = `for file; do
+  printf '\\n\\t%s\\n' "$file"
+  head -c 4096 -- "$file" | tr -s '\\000-\\037' '\\n' | sed -n '1 { /^QFI/!q; }; p'
+done`;
+
+/** Returns the first image that was written later than one that the guest is about to use. Never rejects. */
+export async function findNewerImage(
+  commands: Pick<Commands, 'run'>,
+  { images, related, ignored, timeout }: ImageSearch,
+): Promise<NewerImage | Error | undefined> {
+  const files = [...images.flatMap(({ source, backing }) => [source, ...backing]), ...related].filter(
+    isFilePath,
+  );
+  if (files.length === 0) return undefined;
+  const directories = [...new Set(files.map(directoryOf))];
+  const listed = await runScript(commands, { script: LIST, args: directories, timeout });
+  if (listed instanceof Error) return listed;
+  const modified = new Map(
+    [...listed.matchAll(/^([\d.]+) (.+)$/gm)].map(([, seconds, file = '']) => [file, 1000 * Number(seconds)]),
+  );
+  const isNewer = (file: string, { source, usedAt }: ImageToStart): boolean => {
+    // A block device has no modification time. Without a record either, there is nothing to compare with.
+    const times = [modified.get(source), usedAt].filter((time) => time !== undefined);
+    return times.length > 0 && (modified.get(file) ?? 0) > Math.max(...times);
+  };
+  for (const image of images) {
+    const newer = modified.has(image.source)
+      ? image.backing.find((file) => !ignored.has(file) && isNewer(file, image))
+      : undefined;
+    if (newer !== undefined) return { kind: 'backing', target: image.target, source: image.source, newer };
+  }
+  const candidates = [...modified.keys()].filter(
+    (file) =>
+      !ignored.has(file) &&
+      images.every(({ source }) => source !== file) &&
+      images.some((image) => isNewer(file, image)),
+  );
+  if (candidates.length === 0) return undefined;
+  const headers = await runScript(commands, { script: HEADERS, args: candidates, timeout });
+  if (headers instanceof Error) return headers;
+  for (const header of headers.split('\n\t')) {
+    const [newer = '', ...strings] = header.split('\n');
+    const names = strings.map((name) =>
+      normalized(name.startsWith('/') ? name : `${directoryOf(newer)}/${name}`),
+    );
+    const image = images.find((one) => names.includes(normalized(one.source)) && isNewer(newer, one));
+    if (image !== undefined) return { kind: 'overlay', target: image.target, source: image.source, newer };
+  }
+  return undefined;
+}
+
+function directoryOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/')) || '/';
+}
+
+function normalized(path: string): string {
+  const names: string[] = [];
+  for (const name of path.split('/')) {
+    if (name === '..') names.pop();
+    else if (name !== '' && name !== '.') names.push(name);
+  }
+  return `/${names.join('/')}`;
+}
+
+function isFilePath(source: string): boolean {
+  return source.startsWith('/') && !source.startsWith('/dev/');
+}

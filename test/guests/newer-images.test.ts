@@ -1,0 +1,57 @@
+/** The search for images with newer data, on real qcow2 files. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { afterAll, expect, test } from 'vitest';
+import { findNewerImage, type ImageToStart } from '#src/guests/newer-images.ts';
+import { createCommands } from '#src/host/commands.ts';
+
+const directory = mkdtempSync(`${tmpdir()}/picket-images-`);
+const [base, overlay, other] = ['base disk', 'overlay', 'other'].map((name) => `${directory}/${name}`) as [
+  string,
+  string,
+  string,
+];
+const isMissing = spawnSync('qemu-img', ['--version']).status !== 0;
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** Creates the images with these modification times, in seconds, and searches. */
+function search(
+  times: { base: number; overlay: number },
+  image: Partial<ImageToStart>,
+  ignored: string[] = [],
+) {
+  const create = (...args: string[]): unknown =>
+    execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', ...args, '1M']);
+  create(base);
+  create(other);
+  create('-b', 'base disk', '-F', 'qcow2', overlay);
+  utimesSync(base, times.base, times.base);
+  utimesSync(overlay, times.overlay, times.overlay);
+  const images = [{ target: 'vda', source: base, backing: [], usedAt: undefined, ...image }];
+  return findNewerImage(createCommands(), {
+    images,
+    related: [],
+    ignored: new Set(ignored),
+    timeout: 30_000,
+  });
+}
+
+test.skipIf(isMissing)('an overlay that was written after its base image is found', async () => {
+  expect(await search({ base: 10, overlay: 20 }, {})).toMatchObject({ kind: 'overlay', newer: overlay });
+});
+
+test.skipIf(isMissing)('an overlay that a finished backup left behind is ignored', async () => {
+  expect(await search({ base: 20, overlay: 10 }, {})).toBeUndefined();
+  expect(await search({ base: 10, overlay: 20 }, { usedAt: 21_000 })).toBeUndefined();
+});
+
+test.skipIf(isMissing)("another guest's image proves nothing", async () => {
+  expect(await search({ base: 10, overlay: 20 }, {}, [overlay])).toBeUndefined();
+});
+
+test.skipIf(isMissing)('a backing image that was written after its overlay is found', async () => {
+  const image = { source: overlay, backing: [base], usedAt: 5_000 };
+  expect(await search({ base: 20, overlay: 10 }, image)).toMatchObject({ kind: 'backing', newer: base });
+  expect(await search({ base: 10, overlay: 20 }, image)).toBeUndefined();
+});

@@ -1,0 +1,167 @@
+/** The definition and the firmware state that a guest used last, or that an operator edited last, are the ones that start. */
+import { appendFile, readFile } from 'node:fs/promises';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
+import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
+import { lastOutput } from '#test/lab/picket.ts';
+import {
+  bootAgain,
+  crash,
+  editXml,
+  expectWritesIntact,
+  guestsXml,
+  picketOk,
+  snapshot,
+  virshShows,
+  warning,
+} from './guest-states.ts';
+
+const missing = await libvirtMissing();
+const GUESTS = guestsXml(
+  'name="web0" migrate_unsafe="1"',
+  'name="filed" path="/run/definitions"',
+  'name="win" shutdown_timeout="1s"',
+);
+/** Each host has its own logs and certificate authority of swtpm. */
+const OWN_SWTPM =
+  'for own in /var/log/swtpm /var/lib/swtpm-localca; do mkdir -p $own; mount -t tmpfs tmpfs $own; done\n';
+const NVRAM = '/var/lib/libvirt/qemu/nvram/win_VARS.fd';
+
+let hosts: BareHosts;
+let web: Guest;
+
+beforeAll(async () => {
+  if (missing !== undefined) return;
+  hosts = await createBareHosts(GUESTS, { before: OWN_SWTPM, deadtime: '4s' });
+  const { lab } = hosts;
+  for (const node of lab.nodes)
+    await appendFile(
+      `${lab.folder}/nodes/${node}/libvirt/etc/qemu.conf`,
+      'swtpm_user = "root"\nswtpm_group = "root"\n',
+    );
+  web = await hosts.libvirt.addGuest('web0', { memory: 16 });
+  await editXml(web, (xml) =>
+    xml.replace(
+      '</devices>',
+      "<disk type='file' device='cdrom'><target dev='hdc' bus='ide'/><readonly/></disk></devices>",
+    ),
+  );
+  await hosts.boot();
+  await web.define('n1');
+  await picketOk(hosts, 'n1', 'enable', 'vm:web0', 'n1');
+  await picketOk(hosts, 'n1', 'relocate', 'vm:web0', 'n2');
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lastOutput(hosts.lab));
+});
+afterAll(() => hosts?.lab.destroy());
+
+async function shell(node: string, script: string): Promise<string> {
+  const { code, stdout, stderr } = await hosts.lab.exec(node, ['sh', '-c', script]);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+test.skipIf(missing)('an edit of a stopped guest applies on any host, and so does its reversal', async () => {
+  for (const [mebibytes, editedOn, startsOn] of [
+    [32, 'n2', 'n1'],
+    [16, 'n1', 'n1'],
+  ] as const) {
+    await picketOk(hosts, 'n1', 'disable', 'vm:web0');
+    await hosts.virsh(editedOn, 'setmaxmem', 'web0', `${mebibytes}M`, '--config');
+    await picketOk(hosts, 'n1', 'enable', 'vm:web0', startsOn);
+    expect(await hosts.virsh(startsOn, 'dominfo', 'web0')).toMatch(
+      new RegExp(`Max memory: +${mebibytes * 1024} `),
+    );
+  }
+});
+
+test.skipIf(missing)('an edit on the passive host survives a migration', async () => {
+  await virshShows(hosts, 'n2', ['dominfo', 'web0'], /Max memory: +16384 /);
+  await hosts.virsh('n2', 'desc', 'web0', '--config', 'edited on the passive host');
+  await picketOk(hosts, 'n1', 'migrate', 'vm:web0', 'n2');
+  expect(await hosts.virsh('n2', 'desc', 'web0', '--config')).toBe('edited on the passive host');
+});
+
+test.skipIf(missing)('an old definition does not take a running guest back to its base image', async () => {
+  const overlay = await snapshot(hosts, 'n2', 'web0', 'backup');
+  await virshShows(hosts, 'n1', ['domblklist', 'web0'], /web0\.backup/);
+  await web.define('n2');
+  await virshShows(hosts, 'n2', ['domblklist', 'web0', '--inactive'], /web0\.backup/);
+  await virshShows(hosts, 'n1', ['desc', 'web0'], /^(?!edited)/);
+
+  await web.define('n1');
+  const saved = /saved on n1 as (\S+\.xml)/.exec(
+    await warning(hosts, 'n2', /conflicting definition of web0/),
+  )?.[1];
+  expect(await hosts.virsh('n1', 'domblklist', 'web0')).toContain(overlay);
+  await shell('n1', `grep -q /run/luns/web0 ${saved} && rm ${saved}`);
+
+  // A backup ends with a commit, after which the overlay is the outdated image.
+  await hosts.virsh('n2', 'blockcommit', 'web0', 'vda', '--active', '--pivot', '--wait');
+  await web.ticks();
+  await picketOk(hosts, 'n1', 'relocate', 'vm:web0', 'n1');
+  expect(await hosts.virsh('n1', 'domblklist', 'web0')).not.toContain(overlay);
+  await expectWritesIntact(web);
+  await warning(hosts, 'n2', /conflicting definition/, false);
+});
+
+test.skipIf(missing)(
+  'a guest with a definition file starts from its overlay, and status asks for an update',
+  async () => {
+    const filed = await hosts.libvirt.addGuest('filed');
+    for (const node of hosts.lab.nodes)
+      await shell(node, `mkdir /run/definitions; cp ${filed.xmlFile} /run/definitions`);
+    await picketOk(hosts, 'n1', 'enable', 'vm:filed', 'n1');
+    await snapshot(hosts, 'n1', 'filed', 'upgrade');
+    await filed.ticks();
+    await picketOk(hosts, 'n1', 'relocate', 'vm:filed', 'n2');
+    await expectWritesIntact(filed);
+    await picketOk(hosts, 'n1', 'restart', 'vm:filed');
+    await expectWritesIntact(filed);
+    await warning(hosts, 'n1', /\/run\/definitions\/filed\.xml names outdated disk images/);
+    await picketOk(hosts, 'n1', 'disable', 'vm:filed');
+  },
+);
+
+test.skipIf(missing)('the TPM and the UEFI variables move with the guest', async () => {
+  const win = await hosts.libvirt.addGuest('win', { memory: 64 });
+  const firmware = `<loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE.fd</loader><nvram template='/usr/share/OVMF/OVMF_VARS.fd'>${NVRAM}</nvram>`;
+  const tpm = "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>";
+  await editXml(win, (xml) =>
+    xml.replace('</os>', `${firmware}</os>`).replace('</devices>', `${tpm}</devices>`),
+  );
+  await win.define('n1');
+  await picketOk(hosts, 'n1', 'enable', 'vm:win', 'n1');
+  await picketOk(hosts, 'n1', 'disable', 'vm:win');
+  // The firmware leaves the middle of its variable store unused.
+  await shell('n1', `printf marker | dd of=${NVRAM} bs=1 seek=50000 conv=notrunc status=none`);
+  const logs = 'cat /var/log/swtpm/libvirt/qemu/win-swtpm.log';
+  expect(await shell('n1', logs)).toContain('Starting vTPM manufacturing');
+  await picketOk(hosts, 'n1', 'enable', 'vm:win', 'n2');
+  expect(await shell('n2', logs)).not.toContain('Starting vTPM manufacturing');
+  expect(
+    await readFile(`${hosts.lab.folder}/nodes/n2/libvirt/lib/qemu/nvram/win_VARS.fd`, 'latin1'),
+  ).toContain('marker');
+  await picketOk(hosts, 'n1', 'disable', 'vm:win');
+});
+
+test.skipIf(missing)(
+  'status warns of a definition that the peer cannot run, and a repair there lasts',
+  async () => {
+    const image = '/var/lib/libvirt/tools.iso';
+    await shell(
+      'n1',
+      `truncate -s 1M ${image}; virsh change-media web0 hdc ${image} --insert --live --config`,
+    );
+    const text = await warning(hosts, 'n1', /web0 cannot start on n2: disk hdc: there is no/);
+    await crash(hosts, 'n1');
+    await shell('n2', /\((virsh [^)]+)\)/.exec(text)?.[1] ?? 'false');
+    await bootAgain(hosts, 'n1');
+    await virshShows(hosts, 'n1', ['domblklist', 'web0', '--inactive'], /hdc +-/);
+    await picketOk(hosts, 'n2', 'disable', 'vm:web0');
+    await picketOk(hosts, 'n2', 'enable', 'vm:web0', 'n2');
+    await expectWritesIntact(web);
+    await warning(hosts, 'n1', /cannot start/, false);
+  },
+);
