@@ -57,6 +57,13 @@ test('the test tells a good way to fence from one that would fail, and switches 
   const swapped = await tried(hosts, 'n1', 'n2');
   expect(swapped).toMatchObject({ code: 'FAIL', paths: [{ ok: false, belongs: 'no' }] });
   expect(swapped.paths[0]?.result).toContain('is NOT the device of n2: it is that of n1: same GUID');
+
+  // Both hosts report the same GUID, so it identifies neither of them.
+  await machines(hosts, 1, 1);
+  const twins = await tried(hosts, 'n1', 'n2');
+  expect(twins.paths).toMatchObject([
+    { belongs: 'unseen', result: expect.stringContaining('n1 and n2 have the same GUID') },
+  ]);
   await machines(hosts, 0, 1);
 
   // A user who may look, but not switch: every check of its status is fine.

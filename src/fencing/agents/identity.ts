@@ -46,24 +46,43 @@ export function belongsTo(
     return { kind: 'unseen', words: 'it tells nothing of the machine that it is in' };
   }
   const own = known.find(({ node }) => node === target);
-  const match = own && shared(seen, own.identity);
-  if (match !== undefined) return { kind: 'yes', words: match };
-  const other = known.find(({ node, identity }) => node !== target && shared(seen, identity) !== undefined);
-  if (other !== undefined)
-    return { kind: 'no', words: `it is that of ${other.node}: ${shared(seen, other.identity)}` };
+  const byGuid = seen.guids.map((guid) => ({
+    words: 'same GUID',
+    owners: known.filter(({ identity }) => identity.guids.some((other) => sameGuid(guid, other))),
+  }));
+  const bySerial = seen.serials.map((serial) => ({
+    words: `same serial number ${serial}`,
+    owners: known.filter(({ identity }) => identity.serials.includes(serial)),
+  }));
+  const isOtherBmc = own?.fromItsBmc === true && byGuid.some(({ owners }) => !owners.includes(own));
+  const otherBmc = { kind: 'no', words: `its GUID is not that of the BMC in ${target}` } as const;
+  const verdict = judge(target, byGuid) ?? (isOtherBmc ? otherBmc : judge(target, bySerial));
+  if (verdict !== undefined) return verdict;
   if (own === undefined) return { kind: 'unseen', words: `${target} can't be asked who it is` };
-  if (own.fromItsBmc && seen.guids.length > 0)
-    return { kind: 'no', words: `its GUID is not that of the BMC in ${target}` };
+  const ambiguous = [...byGuid, ...bySerial].find(({ owners }) => owners.length > 1);
+  if (ambiguous !== undefined) {
+    const nodes = ambiguous.owners.map(({ node }) => node).join(' and ');
+    return { kind: 'unseen', words: `${nodes} have the ${ambiguous.words}` };
+  }
   if (own.identity.guids.length + own.identity.serials.length === 0)
     return { kind: 'unseen', words: `${target} does not know its own serial number` };
   return { kind: 'unseen', words: `what it says fits nothing that ${target} knows of itself` };
 }
 
-/** GUID or serial number that both have, in words; undefined when there is none. */
-function shared(a: Identity, b: Identity): string | undefined {
-  if (a.guids.some((guid) => b.guids.some((other) => sameGuid(guid, other)))) return 'same GUID';
-  const serial = a.serials.find((one) => b.serials.includes(one));
-  return serial === undefined ? undefined : `same serial number ${serial}`;
+/** An identifier that the device reports, and the nodes that have it. */
+interface Match {
+  readonly words: string;
+  readonly owners: readonly KnownIdentity[];
+}
+
+/** An identifier that several nodes share, such as the serial number of an enclosure, identifies none of them. */
+function judge(target: string, matches: readonly Match[]): Belonging | undefined {
+  const unique = matches.flatMap(({ words, owners: [owner, ...more] }) =>
+    owner === undefined || more.length > 0 ? [] : [{ words, node: owner.node }],
+  );
+  const other = unique.find(({ node }) => node !== target);
+  if (other !== undefined) return { kind: 'no', words: `it is that of ${other.node}: ${other.words}` };
+  return unique[0] && { kind: 'yes', words: unique[0].words };
 }
 
 /**

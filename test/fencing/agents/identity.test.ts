@@ -46,6 +46,45 @@ describe('a device does not belong to a node', () => {
   });
 });
 
+describe('conflicting identifiers', () => {
+  const UNKNOWN = '99999999-8888-7777-6666-555555555555';
+
+  test.each<[string, Identity, readonly KnownIdentity[], string]>([
+    [
+      'a shared serial number proves nothing',
+      seen(UNKNOWN, 'RACK'),
+      [machine('node1', GUID, 'RACK'), machine('node2', OTHER, 'RACK')],
+      'unseen',
+    ],
+    [
+      'a shared GUID proves nothing',
+      seen(GUID),
+      [machine('node1', MIXED), machine('node2', GUID, '', true)],
+      'unseen',
+    ],
+    [
+      'a unique serial number decides where the GUID is shared',
+      seen(GUID, 'A1'),
+      [machine('node1', GUID, 'A1'), machine('node2', GUID, 'B2')],
+      'no',
+    ],
+    [
+      'the GUID of another node outweighs a serial number',
+      seen(GUID, 'B2'),
+      [machine('node1', GUID), machine('node2', OTHER, 'B2')],
+      'no',
+    ],
+    [
+      "the GUID of the node's own BMC outweighs a serial number",
+      seen(GUID, 'RACK'),
+      [machine('node2', OTHER, 'RACK', true)],
+      'no',
+    ],
+  ])('%s', (_, device, known, kind) => {
+    expect(belongsTo('node2', device, known).kind).toBe(kind);
+  });
+});
+
 describe('nothing can be seen', () => {
   test.each([
     ['the device tells nothing', undefined, [machine('node2', GUID)]],
