@@ -10,6 +10,7 @@ export const LAB_STORIES: readonly string[] = ['node-add', 'guest-definitions'];
 /** Beginnings of their files' names in test/integration: these need no virtual machines. */
 export const LONG_STORIES: readonly string[] = [
   ...['fencing-bmc', 'fencing-duel', 'guests-source-dies', 'installation', 'simulate'],
+  'fencing-false-off',
   'episodes/episodes',
   ...LAB_STORIES,
 ];

@@ -21,6 +21,7 @@ import {
 import { createUnfenceNotes } from '#src/cluster/fence-devices/unfence-note.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import { createHostWatch, type HostWatch } from '#src/cluster/fencing/host-watch.ts';
+import { createLivenessChecks, type LivenessChecks } from '#src/cluster/fencing/liveness.ts';
 import { createLoopGuard, type LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
@@ -99,6 +100,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly loops: LoopGuard;
   readonly powerUp: Pick<PowerUp, 'waits'>;
   readonly hosts: Pick<HostWatch, 'ask' | 'answering' | 'silent'>;
+  readonly liveness: LivenessChecks['of'];
   /** What is known of the power of nodes that are not heard. */
   readonly sight: () => Pick<Sight, 'booting' | 'powered' | 'silent' | 'deaf'>;
   readonly lifeSign: Pick<LifeSign, 'since'>;
@@ -231,6 +233,17 @@ export function createWatches(deps: WatchesDeps): Watches {
     isMissed: (node) =>
       !isHeard(node) && (epoch() === undefined || nodeRecord(ledger(), node).standing === 'lost'),
   });
+  const liveness = createLivenessChecks({
+    self,
+    config,
+    clock,
+    peer: (node) => deps.membership().peer(node),
+    isSuspect: (node) =>
+      deps.membership().peer(node)?.state !== 'up' &&
+      ['member', 'lost'].includes(nodeRecord(ledger(), node).standing),
+    ping: hosts.ask,
+    contradicted: devices.contradicted,
+  });
   const agents = { ...ports, catalog: deps.catalog };
   const powerUp = createPowerUp({
     ...{ self, config, ledger, emit, clock },
@@ -242,7 +255,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     },
     wasLeaving: (node) => deps.membership().peer(node)?.heartbeat?.state === 'leaving',
     isHeard,
-    readPower: (...about) => readPower(agents, ...about),
+    readPower: (node, cancel, doubted) => readPower(agents, node, cancel, doubted, liveness.of(node.id)),
     powerOn({ id, name, fence: methods }, method) {
       // A device that leaves nodes off after a fence would power nothing on with the configured action.
       const request = { id: 'start-up', target: { id, name }, methods, action: 'reboot' } as const;
@@ -297,6 +310,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     const view = deps.membership().agreement.activeView;
     if (view === undefined || deps.membership().held(peer) !== undefined) return;
     const peers = deps.membership().peers();
+    liveness.watch(peer);
     const silent = peers.filter(({ state }) => state !== 'up').map(({ id }) => id);
     // It only saves time: no mistake in it may end the daemon right before a failover.
     prepareTakeover({ config: config(), ledger: ledger(), view, self, peer, silent }).catch(
@@ -385,6 +399,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     loops,
     powerUp,
     hosts,
+    liveness: liveness.of,
     sight() {
       const answers = [...hosts.answering()].map(
         ([id, address]) => [id, `it answers ping at ${address}`] as const,
@@ -396,6 +411,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     stop() {
       powerUp.stop();
       hosts.stop();
+      liveness.stop();
       lifeSign.stop();
       devices.stop();
       deviceFacts.stop();

@@ -53,10 +53,17 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     powerOff: async (target, cancel) => {
       const doubted = doubtedDevices(parts.config().nodes, parts.membership().agreement.ledger, target);
       const switched = { ...target, fence: target.fence.filter((method) => !keepsPower(method)) };
-      const power = await readPower({ ...ports, log, catalog }, switched, cancel, doubted);
+      const liveness = parts.watches().liveness(target.id);
+      const power = await readPower({ ...ports, log, catalog }, switched, cancel, doubted, liveness);
       return power.is === 'off' ? power.proof : undefined;
     },
-    hasPower: async (target) => (await readsOn({ ...ports, log }, target, READ_WITHIN_MS)) !== undefined,
+    hasPower: async (target) => {
+      const signs = [
+        readsOn({ ...ports, log }, target, READ_WITHIN_MS),
+        parts.watches().hosts.ask(target.id),
+      ];
+      return (await Promise.all(signs)).some((sign) => sign !== undefined);
+    },
     nextChange: parts.changeWithin,
     files: ports.files,
     runFolder,

@@ -184,7 +184,7 @@ export class Node implements ClusterControl {
       () => this.#membership.agreement,
       clock,
     );
-    this.#fences = fenceAgentRunsOf({ ...parts, node: deps });
+    this.#fences = fenceAgentRunsOf({ ...parts, node: deps, liveness: (id) => this.#watches.liveness(id) });
     this.#orderExecutor = createOrderExecutor({
       ...{ self: self.id, boot: incarnation.boot, local: this.#local, clock, log },
       agreement: () => this.#membership.agreement,

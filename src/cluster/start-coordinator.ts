@@ -10,6 +10,7 @@ import {
   type CoordinatorDeps,
   createCoordinator,
 } from '#src/cluster/coordinator/coordinator.ts';
+import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
@@ -18,6 +19,7 @@ import { withForeignFields } from '#src/cluster/ledger/kept-fields.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import type { RunningMigrations } from '#src/cluster/services/running-migrations.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { startFence } from '#src/fencing/fencer.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { bmcTimerReader } from '#src/fencing/read-bmc-timer.ts';
@@ -41,7 +43,7 @@ export interface CoordinatingParts {
   readonly quorum: QuorumController;
   readonly operators: NodeCommands;
   readonly departure: Departure;
-  readonly watches: Pick<Watches, 'lifeSign' | 'hosts'>;
+  readonly watches: Pick<Watches, 'lifeSign' | 'hosts' | 'liveness'>;
   readonly lockspaces: Pick<NodeLockspaces, 'beforeStart'>;
   readonly migrations: Pick<RunningMigrations, 'progress'>;
   readonly fenceTimes: Pick<FenceTimes, 'offFor'>;
@@ -72,6 +74,16 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
   const confirmed = (): Promise<void> | undefined => membership.stallCheck.confirmed();
   const commands = confirmedCommands(ports.commands, confirmed);
   const fencerPorts = { ...ports, commands, confirmed, log, catalog };
+  /** Adds the checks of a report that the target is off. The current ledger is used, as a fence itself can discredit a device. */
+  const withEvidence = (request: FenceRequest): FenceRequest => ({
+    ...request,
+    liveness: parts.watches.liveness(request.target.id),
+    doubted(device) {
+      const { nodes } = config();
+      const target = nodes.find(({ id }) => id === request.target.id);
+      return target !== undefined && doubtedDevices(nodes, agreement.ledger, target)(device);
+    },
+  });
   const configCoordinator = configManager.lead(view, {
     services: () => coordinator.services,
     submit,
@@ -93,7 +105,7 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
       return rpc.order(view, node, service, operation, target);
     },
     saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),
-    startFence: (request, observer) => startFence(request, fencerPorts, observer),
+    startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
     powerOn: (request, method) =>
       // A node that is recorded as fenced gets its power back, whatever becomes of the view.
       powerOnOnce(request, method, fencerPorts, new AbortController().signal),

@@ -1,12 +1,14 @@
 /**
  * Carries out one attempt at one fence method: look, shoot, verify, power on. Evidence decides, not the exit code of
- * the shot: off means that status read off twice in a row on every device that can tell.
+ * the shot: off means that status read off twice in a row on every device that can tell, and that the target
+ * shows no sign of life afterwards.
  */
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentFailure } from '#src/fencing/agents/answer.ts';
 import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
-import { type AttemptPorts, readAll, said } from '#src/fencing/readings.ts';
+import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
+import { type AttemptPorts, powerDevices, readAll, said, signOfLife } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface AttemptFailure {
@@ -32,8 +34,6 @@ export type Look =
   /** `device` reads on, if any does. */
   | { readonly kind: 'nothing'; readonly device?: string };
 
-/** How long an order may take to land: power_timeout of fence-agents. */
-export const LANDS_WITHIN: Millis = 20_000;
 /** Pause between two readings; the first pauses are shorter. */
 const BETWEEN_READINGS: Millis = 1_000;
 const FIRST_PAUSE: Millis = 125;
@@ -42,7 +42,7 @@ const SECOND_LOOK_WITHOUT_SHOT: Millis = 1_000;
 /** Longest status reading after a failed shot: the next method must not wait long for a device that is not there. */
 const DOUBT_TIMEOUT: Millis = 10_000;
 const ON_TRIES = 2;
-const DOUBTED = 'as it said so of a node that was alive, it is believed only after it has said on';
+const DOUBTED = 'it reported off while the node was alive, so it is not trusted until it reports on';
 /** Failures after which the device was told nothing, and a reading would fail in the same way. */
 const UNTOLD: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
 
@@ -55,13 +55,18 @@ export async function shoot(
   let shotMs = 0;
   let readMs = 0;
   let readOff = false;
-  for (const { device, command, verifiable, doubted } of plan.off) {
+  for (const { device, command, verifiable, doubted, leavesHostUp } of plan.off) {
     if (cancel.aborted) return failed(device, 'called off');
     if (doubted === true) {
       const before = await ports.call(device, 'status', cancel);
       readMs += before.ms;
       if (before.kind !== 'power') return failed(device, `status ${said(before, '')}; ${DOUBTED}`);
-      if (!before.on) return failed(device, `it says off before any shot; ${DOUBTED}`);
+      if (!before.on) return failed(device, `status reads off before the power-off command; ${DOUBTED}`);
+    } else if (verifiable && leavesHostUp !== true && ports.trust(device) !== 'trusted') {
+      // An "on" before the command restores the trust, which saves the wait for a stable "off".
+      const before = await ports.call(device, 'status', cancel);
+      readMs += before.ms;
+      if (before.kind === 'failed') return failed(device, before.reason);
     }
     ports.report({
       type: 'shot',
@@ -83,21 +88,16 @@ export async function shoot(
     if (reading.kind === 'power' && !reading.on) continue;
     return failed(device, `${answer.reason}; afterwards status ${said(reading, answer.reason)}`);
   }
-  return { kind: 'shot', agentMs: shotMs + readMs, shotMs, readOff };
+  const wait = powerWait(devicesOf(plan));
+  if (wait > 0) await pause(ports.clock, wait, cancel);
+  return { kind: 'shot', agentMs: shotMs + readMs, shotMs, readOff: readOff && wait === 0 };
 }
 
 /**
- * How long after an order that was taken devices that still read on are asked again: some answer before the power is
- * down, and one that is given up too soon may switch off a node that is a member again.
- */
-export function landsWithin(devices: readonly FenceDevice[]): Millis {
-  return Math.min(LANDS_WITHIN, Math.max(0, ...devices.map(({ timeout }) => timeout)));
-}
-
-/**
- * Reads the power until it is proven off. Bounded by `landsWithin` and one reading; a device that does not answer in
+ * Reads the power until it is proven off. Bounded by `pollingTime` and one reading; a device that does not answer in
  * time, or is missing, ends it at once. `readOff` of the shots counts as the first reading, and the second is always a
- * call of its own: two readings of one session could both be what the device remembered when it was told.
+ * call of its own: two readings of one session could both be what the device remembered when it was told. A target that
+ * still responds is given the same time as one that still reads on: its power may lag, or packets may be in flight.
  */
 export async function verify(
   ports: AttemptPorts,
@@ -109,30 +109,37 @@ export async function verify(
   let agentMs = 0;
   // No device can read the power: the success of their agents is the only evidence.
   let offs = provable.length === 0 ? 2 : Number(readOff);
-  const landing = landsWithin(plan.off.map(({ device }) => device));
-  const began = ports.clock.now();
-  let wait = FIRST_PAUSE;
-  while (offs < 2) {
-    const reading = await readAll(ports, provable, cancel);
-    agentMs += reading.ms;
-    if (reading.kind === 'off') {
+  const deadline = ports.clock.now() + pollingTime(devicesOf(plan));
+  const isOver = (): boolean => ports.clock.now() >= deadline || cancel.aborted;
+  for (let wait = FIRST_PAUSE; ; wait = Math.min(BETWEEN_READINGS, 2 * wait)) {
+    while (offs < 2) {
+      const reading = await readAll(ports, provable, cancel);
+      agentMs += reading.ms;
+      if (reading.kind !== 'off') {
+        if (reading.hopeless || isOver())
+          return failed(reading.device, `after the shot, status ${reading.reason}`);
+        break;
+      }
       offs += 1;
-      continue;
+    }
+    if (offs === 2) {
+      const readAt = ports.clock.now();
+      const sign = await signOfLife(ports, plan.off, cancel);
+      const checkMs = ports.clock.now() - readAt;
+      const verified = provable.length > 0;
+      if (sign === undefined)
+        return { kind: 'proven', evidence: evidence(plan), verified, alreadyOff: false, agentMs, checkMs };
+      if (isOver()) return cancel.aborted ? failed('', 'called off') : rejected(ports, plan, sign);
     }
     offs = 0;
-    if (reading.hopeless || ports.clock.now() - began >= landing || cancel.aborted) {
-      return failed(reading.device, `after the shot, status ${reading.reason}`);
-    }
     await pause(ports.clock, wait, cancel);
-    wait = Math.min(BETWEEN_READINGS, 2 * wait);
   }
-  return {
-    kind: 'proven',
-    evidence: evidence(plan),
-    verified: provable.length > 0,
-    alreadyOff: false,
-    agentMs,
-  };
+}
+
+/** Fails an attempt whose devices report "off" while the target shows that sign of life. */
+export function rejected(ports: AttemptPorts, plan: MethodPlan, sign: string): AttemptFailure {
+  ports.liveness?.contradicted(powerDevices(plan.off.filter(({ verifiable }) => verifiable)), sign);
+  return failed(powerDevices(plan.off)[0] ?? '', `the device reports off, but the node is alive: ${sign}`);
 }
 
 /** Reads the power before any shot, by the first method that answers. Proof is that all its devices read off twice. */
@@ -151,9 +158,12 @@ export async function look(
     if (cancel.aborted) return { kind: 'nothing' };
     if (first.kind === 'unreadable') continue;
     if (first.kind === 'on') return { kind: 'nothing', device: first.device };
-    await pause(ports.clock, SECOND_LOOK_WITHOUT_SHOT, cancel);
+    // The first reading may follow a power-off command of an earlier view.
+    await pause(ports.clock, Math.max(SECOND_LOOK_WITHOUT_SHOT, powerWait(devicesOf(plan))), cancel);
     const second = await readAll(ports, plan.off, cancel);
     if (second.kind !== 'off') return { kind: 'nothing' };
+    if ((await signOfLife(ports, plan.off, cancel)) !== undefined || cancel.aborted)
+      return { kind: 'nothing' };
     const agentMs = first.ms + second.ms;
     const words = 'already off: status read off twice, a second apart, before any shot';
     return {
@@ -201,6 +211,10 @@ export async function powerOn(ports: AttemptPorts, plan: MethodPlan, cancel: Abo
   }
   if (all && plan.on.length > 0) ports.report({ type: 'powered-on', method: plan.method, agentMs });
   return all;
+}
+
+function devicesOf(plan: MethodPlan): readonly FenceDevice[] {
+  return plan.off.map(({ device }) => device);
 }
 
 function evidence(plan: MethodPlan): string {

@@ -3,10 +3,10 @@
  * must verifiably be over, as a late `off` would hit a member.
  */
 import type { FenceMethod } from '#src/config/model.ts';
-import { LANDS_WITHIN } from '#src/fencing/attempt.ts';
 import type { Comeback } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
-import { type AttemptPorts, readAll } from '#src/fencing/readings.ts';
+import { landingTime } from '#src/fencing/power-times.ts';
+import { type AttemptPorts, readAll, signOfLife } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface ComebackWatch {
@@ -48,13 +48,14 @@ export function createComebackWatch(
       }
     },
     async settle(methods, cancel) {
-      await pause(clock, Math.max(lastShot + LANDS_WITHIN - clock.now(), 0), cancel);
+      await pause(clock, Math.max(lastShot + landingTime(methods) - clock.now(), 0), cancel);
       for (const method of methods) {
         const planned = await plan(method);
         if (planned.kind === 'unusable') continue;
         if (!planned.off.every(({ cutsPower, doubted }) => cutsPower && doubted !== true)) continue;
         const reading = await readAll(ports, planned.off, cancel);
-        if (reading.kind === 'off') return undefined;
+        if (reading.kind === 'off' && (await signOfLife(ports, planned.off, cancel)) === undefined)
+          return undefined;
         if (reading.kind === 'on') return `status of ${reading.device} reads on`;
       }
       return 'no device of it can be read';

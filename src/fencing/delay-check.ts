@@ -3,6 +3,7 @@ import { formatDuration } from '#src/config/duration.ts';
 import type { FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Problems } from '#src/config/problems.ts';
+import { longestPowerWait } from '#src/fencing/power-times.ts';
 import { safeDelays } from '#src/fencing/race.ts';
 
 /** Reports nothing where there can be no race: more or fewer than two nodes, or a witness. */
@@ -13,10 +14,13 @@ export function checkFenceDelay(
 ): void {
   const { fenceDelay } = fencing;
   if (fenceDelay === 'auto' || fenceDaemon === undefined || !quorum.twoNode || nodes.length !== 2) return;
-  const { least, auto } = safeDelays({
-    skew: 2 * heartbeat.keepalive,
-    asksPings: heartbeat.ping.length > 0,
-  });
+  const { least, auto } = safeDelays(
+    {
+      skew: 2 * heartbeat.keepalive,
+      asksPings: heartbeat.ping.length > 0,
+    },
+    longestPowerWait(nodes),
+  );
   if (fenceDelay >= least) return;
   const at = fenceDaemon.attributes.get('fence_delay')?.at ?? fenceDaemon.at;
   const given = fenceDelay === 0 ? '0' : formatDuration(fenceDelay);

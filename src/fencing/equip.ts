@@ -2,14 +2,14 @@
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { type Look, look, powerOn, shoot, verify } from '#src/fencing/attempt.ts';
+import { type Look, look, powerOn, rejected, shoot, verify } from '#src/fencing/attempt.ts';
 import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import { machineClock } from '#src/fencing/machine-clock.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
-import type { AttemptPorts } from '#src/fencing/readings.ts';
+import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface Equipment {
@@ -77,7 +77,7 @@ const machine = fenceMachine.provide({
       track(request.permit?.(cancel) ?? Promise.resolve(undefined)),
     ),
     announce: actorOf((_, request) => request.announce?.() ?? Promise.resolve(true)),
-    help: actorOf(({ watching }, request, cancel) => watching.noteShots(askForHelp(request, cancel))),
+    help: actorOf((job, context, cancel) => job.watching.noteShots(askForHelp(job, context, cancel))),
     plan: actorOf(({ plan, track }, method) => track(plan(method))),
     shoot: actorOf(({ attempt, watching, track }, plan, cancel) =>
       track(watching.noteShots(shoot(attempt, plan, cancel))),
@@ -128,9 +128,26 @@ async function lookWhileWaiting(
   }
 }
 
-function askForHelp(request: FenceRequest, cancel: AbortSignal): Promise<HelpAnswer> {
+/** Checks a member's proof from here as well: that member may not reach the target, or may run an older version. */
+async function askForHelp(
+  { attempt, plan }: Job,
+  { request, methods }: FenceContext,
+  cancel: AbortSignal,
+): Promise<HelpAnswer> {
   const nobody = { kind: 'failed', device: '', reason: 'there is nobody else to ask' } as const;
-  return request.help?.fence(cancel) ?? Promise.resolve(nobody);
+  // A member that has missed the outage of a device would accept the reading that this node has just refused.
+  const settling = methods
+    .flatMap(({ devices }) => devices)
+    .find((device) => attempt.trust(device) === 'settling');
+  if (settling !== undefined)
+    return { kind: 'failed', device: settling.name, reason: 'no other member is asked until then' };
+  const answer = (await request.help?.fence(cancel)) ?? nobody;
+  if (answer.kind === 'failed') return answer;
+  const method = methods.find(({ name }) => name === answer.confirmation.method);
+  const planned = method === undefined ? undefined : await plan(method);
+  if (planned?.kind !== 'plan') return answer;
+  const sign = await signOfLife(attempt, planned.off, cancel);
+  return sign === undefined || cancel.aborted ? answer : rejected(attempt, planned, sign);
 }
 
 async function powerOnElsewhere(

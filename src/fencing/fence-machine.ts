@@ -81,7 +81,7 @@ export const fenceMachine = setup({
     watch: fromPromise<void, FenceRequest>(notProvided),
     settle: fromPromise<Settled, FenceContext>(notProvided),
     letIn: fromPromise<void, FenceRequest>(notProvided),
-    help: fromPromise<HelpAnswer, FenceRequest>(notProvided),
+    help: fromPromise<HelpAnswer, FenceContext>(notProvided),
     plan: fromPromise<MethodPlan | UnusableMethod, FenceMethod>(notProvided),
     shoot: fromPromise<Shots | AttemptFailure, MethodPlan>(notProvided),
     verify: fromPromise<Proof | AttemptFailure, FenceContext>(notProvided),
@@ -326,7 +326,7 @@ export const fenceMachine = setup({
         helping: {
           invoke: {
             src: 'help',
-            input: ({ context }) => context.request,
+            input: ({ context }) => context,
             onDone: [
               { guard: 'leadsOn', target: '#fence.confirmed', actions: 'keep' },
               { target: 'unhelped', actions: 'noteFailure' },

@@ -12,6 +12,8 @@ export interface FenceRequest {
   readonly methods: readonly FenceMethod[];
   /** Whether a device has said "off" while the target was alive; see PlannedShot. */
   readonly doubted?: (device: FenceDevice) => boolean;
+  /** Absent where nothing but the devices can be observed. */
+  readonly liveness?: Liveness;
   readonly action: FenceWish;
   /** Delay before the first shot (two-node race, post_fail_delay ...). */
   readonly delay: Millis;
@@ -41,6 +43,17 @@ export interface FenceRequest {
   readonly resumed?: boolean;
   /** Other members that may try when all methods have failed from here; absent when there are none. */
   readonly help?: FenceHelp;
+}
+
+/** Evidence that the target is alive, which voids a power device's report that it is off. */
+export interface Liveness {
+  /**
+   * Called after `devices` have reported "off". Resolves with what the target does from now on that shows it to be
+   * alive, such as `it answers ping at 10.0.0.2`, or with undefined. Settles within seconds; must not reject.
+   */
+  check(devices: readonly FenceDevice[], cancel: AbortSignal): Promise<string | undefined>;
+  /** Called when the target has outlived a power-off that `devices` report as done. */
+  contradicted(devices: readonly FenceDevice[], evidence: string): void;
 }
 
 /**
@@ -137,6 +150,8 @@ export interface Confirmation {
   readonly agentMs: Millis;
   /** Part of `agentMs` that went into commands that change power. */
   readonly shotMs: Millis;
+  /** Time after the last reading in which the target was checked for signs of life. */
+  readonly checkMs?: Millis;
 }
 
 export interface FenceJobState {

@@ -2,12 +2,12 @@
 import { toPromise } from 'xstate';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { equippedActor } from './equip.ts';
 import type { FenceEvent } from './fence-machine.ts';
 import type { FenceJob, FenceJobState, FenceProgress, FenceRequest } from './fence-types.ts';
 import { stepOf } from './job-state.ts';
+import { attemptPorts } from './readings.ts';
 
 export interface FencerPorts extends AgentPorts {
   /** The daemon's catalog: with it a failover asks no agent for its metadata. */
@@ -50,11 +50,7 @@ export function startFence(
   const work = tracker();
   const actor = equippedActor({
     request,
-    attempt: {
-      clock,
-      call: (device, action, cancel) => callAgent(agentPorts, device, action, request.target.name, cancel),
-      report,
-    },
+    attempt: attemptPorts(agentPorts, request.target.name, request.liveness, report),
     catalog: ports.catalog ?? createAgentCatalog(agentPorts),
     track: work.track,
   });

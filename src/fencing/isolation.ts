@@ -16,12 +16,12 @@ const PING_LIMIT: Millis = 3_000;
 const PING_SECONDS = 1;
 
 /** Never rejects; settles within PING_LIMIT. */
-export async function pingOnce(
-  commands: Commands,
-  address: string,
-  cancel?: AbortSignal,
-): Promise<PingAnswer> {
-  const args = ['-n', '-c', '1', '-W', String(PING_SECONDS), address];
+export function pingOnce(commands: Commands, address: string, cancel?: AbortSignal): Promise<PingAnswer> {
+  return ping(commands, ['-W', String(PING_SECONDS), address], cancel);
+}
+
+async function ping(commands: Commands, more: readonly string[], cancel?: AbortSignal): Promise<PingAnswer> {
+  const args = ['-n', '-c', '1', ...more];
   const env = { PATH: AGENT_PATH, LC_ALL: 'C' };
   const outcome = await commands.run({ file: 'ping', args, env, timeout: PING_LIMIT }, cancel);
   switch (outcome.kind) {
@@ -90,7 +90,8 @@ export async function firstReached(
 ): Promise<{ readonly at: string | undefined; readonly silent: boolean }> {
   let silent = targets.length > 0;
   const at = await firstOf(targets, async (target) => {
-    const answer = await pingOnce(commands, target);
+    // With a deadline, ping repeats the request until the first reply, so one lost packet does not hide a host.
+    const answer = await ping(commands, ['-i', '0.2', '-w', String(PING_SECONDS), target]);
     if (answer !== 'silent') silent = false;
     return answer === 'answers';
   });

@@ -4,27 +4,33 @@
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
-import { landsWithin, powerOn, shoot, verify } from '#src/fencing/attempt.ts';
+import { powerOn, shoot, verify } from '#src/fencing/attempt.ts';
 import { planWith } from '#src/fencing/equip.ts';
 import type { Confirmation, FenceProgress, FenceRequest } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
-import type { AttemptPorts } from '#src/fencing/readings.ts';
+import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
+import { type AttemptPorts, attemptPorts } from '#src/fencing/readings.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-export type RoundRequest = Pick<FenceRequest, 'id' | 'target' | 'methods' | 'action' | 'doubted'>;
+export type RoundRequest = Pick<
+  FenceRequest,
+  'id' | 'target' | 'methods' | 'action' | 'doubted' | 'liveness'
+>;
 
 export type RoundResult =
   | ({ readonly kind: 'proven' } & Confirmation)
   | { readonly kind: 'failed'; readonly device: string; readonly reason: string };
 
-/** Calls that may take their whole timeout: the shot, the last reading while it may land, and one that confirms it. */
-const CALLS_PER_DEVICE = 3;
+/** Calls that may take their whole timeout: a reading, the shot, the last reading while it may land, and one that confirms it. */
+const CALLS_PER_DEVICE = 4;
 
 /** Longest time that `fenceOnce` can take, not counting agents that have to be killed. */
 export function longestRound(methods: readonly FenceMethod[]): Millis {
   const one = ({ devices }: FenceMethod): Millis =>
-    devices.reduce((sum, { timeout }) => sum + CALLS_PER_DEVICE * timeout, landsWithin(devices));
+    devices.reduce(
+      (sum, { timeout }) => sum + CALLS_PER_DEVICE * timeout,
+      powerWait(devices) + pollingTime(devices),
+    );
   return methods.reduce((sum, method) => sum + one(method), 0);
 }
 
@@ -35,7 +41,7 @@ export async function fenceOnce(
   observer: (progress: FenceProgress) => void,
   cancel: AbortSignal,
 ): Promise<RoundResult> {
-  const attempt = attemptPorts(request, ports, observer);
+  const attempt = portsFor(request, ports, observer);
   const catalog = ports.catalog ?? createAgentCatalog(ports);
   const failures: { readonly device: string; readonly reason: string }[] = [];
   for (const method of request.methods) {
@@ -77,19 +83,15 @@ export async function powerOnOnce(
   const observer = (progress: FenceProgress): void => {
     if (progress.type === 'power-on-failed') reasons.push(`${progress.device}: ${progress.reason}`);
   };
-  const all = await powerOn(attemptPorts(request, ports, observer), plan, cancel);
+  const all = await powerOn(portsFor(request, ports, observer), plan, cancel);
   return all ? undefined : (reasons.at(-1) ?? 'called off');
 }
 
-function attemptPorts(
-  { id, target }: RoundRequest,
+function portsFor(
+  { id, target, liveness }: RoundRequest,
   ports: FencerPorts,
   report: (progress: FenceProgress) => void,
 ): AttemptPorts {
   const agents = { ...ports, log: ports.log.child({ fence: id, target: target.name }) };
-  return {
-    clock: ports.clock,
-    call: (device, action, cancel) => callAgent(agents, device, action, target.name, cancel),
-    report,
-  };
+  return attemptPorts(agents, target.name, liveness, report);
 }

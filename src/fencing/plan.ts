@@ -1,4 +1,5 @@
 /** Turns a `<method>` of a node into steps: what is turned off, how that is proven, what is turned on later. Pure. */
+import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
 import type { FenceWish } from '#src/fencing/fence-types.ts';
@@ -11,6 +12,8 @@ export interface PlannedShot {
   readonly verifiable: boolean;
   /** Whether "off" before any shot means that the node has no power: not so for storage and network fencing. */
   readonly cutsPower: boolean;
+  /** Set for storage, network and kdump agents, after whose fence the host may still respond. */
+  readonly leavesHostUp?: true;
   /** The device said "off" while the node was alive: it is believed only after it said "on", right before the shot. */
   readonly doubted?: true;
 }
@@ -79,7 +82,7 @@ export function planMethod(
     if (blind !== undefined)
       return unusable(blind.device.name, `${blind.device.agent} can only reboot, not turn off`);
   }
-  const on = onLines(lines, wish).filter((device) => canRestore(abilities(device.agent)));
+  const on = onLines(lines, wish).filter((device) => canRestore(device, abilities(device.agent)));
   return { kind: 'plan', method: method.name, off, on };
 }
 
@@ -95,7 +98,9 @@ function onLines(
 }
 
 function shot(device: FenceDevice, metadata: AgentMetadata | undefined): PlannedShot {
-  if (metadata === undefined) return { device, command: 'off', verifiable: true, cutsPower: false };
+  const isPower = !leavesRunning(device.agent) && metadata?.actions.has('reboot') !== false;
+  const kind = isPower ? {} : { leavesHostUp: true as const };
+  if (metadata === undefined) return { device, command: 'off', verifiable: true, cutsPower: false, ...kind };
   const { actions } = metadata;
   const command = !actions.has('off') && actions.has('reboot') ? 'reboot' : 'off';
   const verifiable = command === 'off' && actions.has('status');
@@ -103,7 +108,8 @@ function shot(device: FenceDevice, metadata: AgentMetadata | undefined): Planned
     device,
     command,
     verifiable,
-    cutsPower: verifiable && actions.has('reboot'),
+    cutsPower: verifiable && isPower,
+    ...kind,
   };
 }
 
@@ -112,7 +118,9 @@ function shot(device: FenceDevice, metadata: AgentMetadata | undefined): Planned
  * gives a fenced node its disks or network back, while it may still run what it ran: that is for the node itself to ask
  * for after its next boot. A node that could only be rebooted is on already.
  */
-function canRestore(metadata: AgentMetadata | undefined): boolean {
+function canRestore({ agent }: FenceDevice, metadata: AgentMetadata | undefined): boolean {
+  // The name decides first, because the metadata is also missing when its query has failed.
+  if (leavesRunning(agent)) return false;
   return (
     metadata === undefined ||
     (metadata.actions.has('off') && metadata.actions.has('on') && metadata.actions.has('reboot'))

@@ -2,9 +2,10 @@
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
 import { look } from '#src/fencing/attempt.ts';
+import type { Liveness } from '#src/fencing/fence-types.ts';
 import { planMethod } from '#src/fencing/plan.ts';
+import { attemptPorts } from '#src/fencing/readings.ts';
 
 export type Power =
   /** `proof`, in words: every device of a method read off twice, a second apart, and none of them is doubted. */
@@ -17,7 +18,8 @@ export async function readPower(
   ports: AgentPorts & { readonly catalog: AgentCatalog },
   node: { readonly name: string; readonly fence: readonly FenceMethod[] },
   cancel: AbortSignal,
-  doubted: (device: FenceDevice) => boolean = () => false,
+  doubted: (device: FenceDevice) => boolean,
+  liveness: Liveness,
 ): Promise<Power> {
   const agents = new Set(node.fence.flatMap(({ devices }) => devices.map(({ agent }) => agent)));
   const known = await Promise.all(
@@ -27,13 +29,7 @@ export async function readPower(
   const plans = node.fence.map((method) =>
     planMethod(method, 'off', (agent) => abilities.get(agent), doubted),
   );
-  const attempt = {
-    clock: ports.clock,
-    call: (...[device, action, cut]: Parameters<Parameters<typeof look>[0]['call']>) =>
-      callAgent(ports, device, action, node.name, cut),
-    report: () => {},
-  };
-  const found = await look(attempt, plans, cancel);
+  const found = await look(attemptPorts(ports, node.name, liveness), plans, cancel);
   if (found.kind === 'found') return { is: 'off', proof: found.proof.evidence };
   return found.device === undefined ? { is: 'unknown' } : { is: 'on', device: found.device };
 }

@@ -112,11 +112,14 @@ function turnsOf(pace: Pace): { readonly second: Millis; readonly longer: Millis
 }
 
 /** Least `fence_delay` with which two nodes can't both be shot, and what `auto` waits, before any fence was timed. */
-export function safeDelays(race: Pick<Pace, 'skew' | 'asksPings'>): {
+export function safeDelays(
+  race: Pick<Pace, 'skew' | 'asksPings'>,
+  powerWait: Millis = 0,
+): {
   readonly least: Millis;
   readonly auto: Millis;
 } {
-  const unseen = { ...race, offMs: UNSEEN_OFF_MS };
+  const unseen = { ...race, offMs: Math.max(UNSEEN_OFF_MS, powerWait) };
   return { least: race.skew + landsWithin(unseen), auto: stepOf(unseen) };
 }
 

@@ -1,8 +1,10 @@
 /** Reads the power of all devices of a method: off only when each of them says so. */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentAnswer } from '#src/fencing/agents/answer.ts';
+import type { AgentAnswer, AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentAction } from '#src/fencing/agents/input.ts';
-import type { FenceProgress } from '#src/fencing/fence-types.ts';
+import { outagesOf, STABLE_FOR, type Trust } from '#src/fencing/agents/outages.ts';
+import { callAgent } from '#src/fencing/agents/protocol.ts';
+import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { PlannedShot } from '#src/fencing/plan.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 
@@ -11,7 +13,41 @@ export interface AttemptPorts {
   readonly clock: Clock;
   readonly call: (device: FenceDevice, action: AgentAction, cancel: AbortSignal) => Promise<AgentAnswer>;
   readonly report: (progress: FenceProgress) => void;
+  /** Whether an "off" of the device counts now. */
+  readonly trust: (device: FenceDevice) => Trust;
+  readonly liveness?: Liveness | undefined;
 }
+
+export function attemptPorts(
+  ports: AgentPorts,
+  node: string,
+  liveness: Liveness | undefined,
+  report: AttemptPorts['report'] = () => {},
+): AttemptPorts {
+  return {
+    clock: ports.clock,
+    call: (device, action, cancel) => callAgent(ports, device, action, node, cancel),
+    trust: (device) => outagesOf(ports.clock, device, node).trust(),
+    liveness,
+    report,
+  };
+}
+
+/** Returns evidence that the target is alive although these devices report it off, if there is any. */
+export async function signOfLife(
+  { liveness }: AttemptPorts,
+  shots: readonly PlannedShot[],
+  cancel: AbortSignal,
+): Promise<string | undefined> {
+  const devices = powerDevices(shots);
+  return devices.length === 0 ? undefined : liveness?.check(devices, cancel);
+}
+
+export function powerDevices(shots: readonly PlannedShot[]): readonly FenceDevice[] {
+  return shots.filter(({ leavesHostUp }) => leavesHostUp !== true).map(({ device }) => device);
+}
+
+const UNSTABLE = `reads off, but the device has failed since it last reported on and may have restarted; the reading is accepted once it has been stable for ${STABLE_FOR / 1_000} s`;
 
 export type Reading =
   | { readonly kind: 'off'; readonly ms: Millis }
@@ -31,10 +67,14 @@ export async function readAll(
   cancel: AbortSignal,
 ): Promise<Reading> {
   let ms = 0;
-  for (const { device } of shots) {
+  let unstable: string | undefined;
+  for (const { device, leavesHostUp } of shots) {
     const answer = await ports.call(device, 'status', cancel);
     ms += answer.ms;
-    if (answer.kind === 'power' && !answer.on) continue;
+    if (answer.kind === 'power' && !answer.on) {
+      if (leavesHostUp !== true && ports.trust(device) !== 'trusted') unstable ??= device.name;
+      continue;
+    }
     const hopeless =
       answer.kind === 'failed' && (answer.failure === 'timeout' || answer.failure === 'missing');
     const kind = answer.kind === 'power' ? 'on' : 'unreadable';
@@ -46,7 +86,8 @@ export async function readAll(
       hopeless,
     };
   }
-  return { kind: 'off', ms };
+  if (unstable === undefined) return { kind: 'off', ms };
+  return { kind: 'unreadable', ms, device: unstable, reason: UNSTABLE, hopeless: true };
 }
 
 /** A reading in words, as the end of a sentence; `known` is a reason that has been told already. */

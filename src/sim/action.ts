@@ -27,8 +27,10 @@ export type DeviceMode =
   | 'reads-on'
   /** Reports success, but switches seconds later, as many BMCs do. Its status is true. */
   | 'late'
-  /** Switches nothing, and its status always reads off: S1 and S2 are excused for its node, no other rule is. */
+  /** Switches nothing, and its status always reads off. See false-readings.ts for what that excuses. */
   | 'lies'
+  /** A BMC that restarts: it is silent for a while, then behaves like `lies` for 25 s, and then works again. */
+  | 'restarts'
   /** Shares the power supply of its host: without mains it does not answer (and can't switch on). */
   | 'shares-power';
 

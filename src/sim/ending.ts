@@ -44,7 +44,7 @@ function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
   );
 }
 
-/** Repairs everything, and boots hosts that are off. A host whose device lied is switched off first. */
+/** Repairs everything, and boots hosts that are off. A host whose device lied undetectably is switched off first. */
 export function repair(world: World, invariants: Invariants): void {
   const { network, power, services, config } = world;
   network.heal();

@@ -44,7 +44,7 @@ export interface Invariants {
   stopFailed(service: string, node: number): void;
   /** The node is proven to run nothing: its power reads off, or an operator confirmed that. */
   nodeProven(node: number): void;
-  /** The node's fence device lies: S1 and S2 do not count for what runs there until the node is really off. */
+  /** A false "off" of the node's fence device could not be detected: S1 and S2 do not count for what runs there until the node is really off. */
   excuse(node: number): void;
   readonly excused: ReadonlySet<number>;
   /** The node is really off. */

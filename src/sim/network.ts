@@ -42,6 +42,8 @@ export interface Network {
   setWeather(weather: Weather): boolean;
   /** Sets the longest time that a packet takes. True if that changed anything. */
   setLatency(most: Millis): boolean;
+  /** Whether every datagram that `passes` arrives, and does so promptly. */
+  readonly isReliable: boolean;
   /** Longest time that a packet can be under way, late ones included. */
   readonly longestFlight: Millis;
   /** Carries one datagram: calls `arrived` never, once or twice. */
@@ -127,6 +129,9 @@ export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly No
       mostDelay = Math.max(most, LEAST_DELAY_MS);
       slowest = Math.max(slowest, mostDelay);
       return before !== mostDelay;
+    },
+    get isReliable() {
+      return weather.lost === 0 && weather.late === 0 && mostDelay <= LEAST_LATE_MS && interfaces.fine;
     },
     get longestFlight() {
       return slowest + MOST_LATE_MS;

@@ -1,6 +1,6 @@
 /**
- * The ping target of simulated hosts: all targets of cluster.xml at once, as if they were one router. The nodes themselves
- * answer no ping: that would change nothing but texts.
+ * The ping target of simulated hosts: all targets of cluster.xml at once, as if they were one router. The nodes answer
+ * ping over the cluster's links.
  */
 import type { Program } from './processes.ts';
 import type { Dice } from './random.ts';
@@ -18,15 +18,27 @@ const FASTEST_MS = 1;
 const SLOWEST_MS = 10;
 /** How long `ping -W 1` waits for an answer. */
 const PATIENCE_MS = 1_000;
+/** Time between two requests of `ping -i 0.2`. */
+const INTERVAL_MS = 200;
 
-export function createPingTarget(dice: Dice, isNode: (address: string) => boolean): PingTarget {
+/** `answers`: whether the node at that address replies to `by` now; undefined if the address is no node's. */
+export function createPingTarget(
+  dice: Dice,
+  answers: (by: number, address: string) => boolean | undefined,
+): PingTarget {
   const reach = createReach();
   return {
     setUp: reach.setUp,
     program: (node) => (run) => {
-      const isTarget = !isNode(run.command.args?.at(-1) ?? '');
-      if (isTarget && reach.includes(node))
-        run.after(dice.between(FASTEST_MS, SLOWEST_MS), () => run.exit(0));
+      const address = run.command.args.at(-1) ?? '';
+      const interval = run.command.args.includes('-i') ? INTERVAL_MS : PATIENCE_MS;
+      const request = (left: number): void => {
+        if (left <= 0) run.exit(1);
+        else if (answers(node, address) === true) run.after(FASTEST_MS, () => run.exit(0));
+        else run.after(interval, () => request(left - interval));
+      };
+      if (answers(node, address) !== undefined) request(PATIENCE_MS);
+      else if (reach.includes(node)) run.after(dice.between(FASTEST_MS, SLOWEST_MS), () => run.exit(0));
       else run.after(PATIENCE_MS, () => run.exit(1));
     },
   };

@@ -1,7 +1,7 @@
 /**
  * The power of simulated hosts, the devices that switch it, and the fence agent that talks to them. A device carries out
  * what it was told even when the agent that told it is gone. It can be slow, fail, hang, want another password, say that
- * it has done what it has not, lie, and go down with its host.
+ * it has done what it has not, lie, restart, and go down with its host.
  */
 import type { BmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -17,6 +17,8 @@ export interface Powered {
   readonly powered: boolean;
   /** The host's socket has power, whether or not the host is switched on. */
   readonly mains: boolean;
+  /** Identifies the daemon that runs on the host. */
+  readonly daemon: object | undefined;
   /** The watchdog timer of the host's BMC; undefined while none runs. */
   bmcTimer(): BmcTimer | undefined;
   /** `shot`: the fence device switched the host off; otherwise the mains are gone. */
@@ -28,7 +30,7 @@ export interface Powered {
 export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => void) => void;
 
 export interface PowerWorld {
-  /** Sets how the device of that node behaves from now on; `late`: delay of a late one. True if the mode changed. */
+  /** Sets how the device of that node behaves from now on; `late`: delay of a late one, silence of one that restarts. True if the mode changed. */
   setMode(node: number, mode: DeviceMode, late?: Millis): boolean;
   /** Delay between the device's answer and its switch; 0 unless it is `late`. */
   lateness(node: number): Millis;
@@ -52,8 +54,10 @@ export interface PowerWitness {
   landed(by: number, target: number): void;
   /** An agent read that the target is off, and it is. */
   readOff(target: number): void;
-  /** From now on the target's device always reads off. */
+  /** From now on the target's device may read off although the host has power. */
   lies(target: number): void;
+  /** An agent on `by` has got such a reading, and the device has given that daemon no reason for doubt. */
+  readFalseOff(by: number, target: number, isFence: boolean): void;
 }
 
 export const FENCE_PROGRAM = 'fence_sim';
@@ -69,6 +73,10 @@ const LONGEST_SWITCH_MS = 300;
 const LATE_MS = 9_000;
 /** Time until an agent gives up a device that says nothing. */
 const SILENCE_MS = 3_000;
+/** How long a BMC that has restarted reports off and discards commands. */
+const WRONG_MS = 25_000;
+/** For this long after a power-off command, a silent BMC looks like one whose network port went down with the host. */
+const AFTER_COMMAND_MS = 65_000;
 
 /** Devices that tell nothing. */
 const MUTE: readonly DeviceMode[] = ['hangs', 'fails', 'wrong-password'];
@@ -98,7 +106,18 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
   const blocked = new Set<string>();
   const switching = new Set<number>();
   const shots: string[] = [];
-  const mode = (node: number): DeviceMode => modes.get(node) ?? 'ok';
+  /** For each BMC that restarts: when it answers again, and the daemons that have found it silent. */
+  const restarts = new Map<number, { readonly backAt: Millis; readonly seenBy: Set<object | undefined> }>();
+  /** When a device last acknowledged a power-off command, by sender and target. */
+  const commandedAt = new Map<string, Millis>();
+  const daemonOf = (node: number): object | undefined => hosts().find(({ id }) => id === node)?.daemon;
+  const wasCommanded = (by: number, target: number): boolean =>
+    timeline.now - (commandedAt.get(`${by}>${target}`) ?? -Infinity) < AFTER_COMMAND_MS;
+
+  function mode(node: number): DeviceMode {
+    const hasRecovered = timeline.now >= (restarts.get(node)?.backAt ?? Infinity) + WRONG_MS;
+    return hasRecovered ? 'ok' : (modes.get(node) ?? 'ok');
+  }
 
   function answer(run: Run, target: Powered): void {
     // A host that reads off is proven to run nothing, and the reader may rely on that.
@@ -137,8 +156,30 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
 
   function act(run: Run, target: Powered, action: string, by: number): void {
     const looks = action === 'status' || action === 'monitor';
-    if (isSilent(by, target)) run.after(SILENCE_MS, () => run.exit(1, '', 'Connection timed out\n'));
-    else ANSWERS[mode(target.id)]({ run, target, by, action, looks });
+    const restart = restarts.get(target.id);
+    const isRestarting = restart !== undefined && timeline.now < restart.backAt;
+    if (isRestarting || isSilent(by, target)) {
+      const daemon = daemonOf(by);
+      run.after(SILENCE_MS, () => {
+        if (isRestarting && !wasCommanded(by, target.id)) restart.seenBy.add(daemon);
+        run.exit(1, '', 'Connection timed out\n');
+      });
+      return;
+    }
+    if (action === 'off' && !MUTE.includes(mode(target.id)))
+      commandedAt.set(`${by}>${target.id}`, timeline.now);
+    ANSWERS[mode(target.id)]({ run, target, by, action, looks });
+  }
+
+  function lie({ run, target, by, looks }: Asked): void {
+    // Off may happen to be true.
+    if (looks && !target.powered) {
+      answer(run, target);
+      return;
+    }
+    if (looks && restarts.get(target.id)?.seenBy.has(daemonOf(by)) !== true)
+      witness.readFalseOff(by, target.id, wasCommanded(by, target.id));
+    run.exit(looks ? 2 : 0, looks ? 'Status: OFF\n' : '');
   }
 
   const honest = (asked: Asked): void => {
@@ -153,11 +194,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     hangs: () => {},
     fails: ({ run }) => run.exit(1, '', 'Connection timed out\n'),
     'wrong-password': ({ run }) => run.exit(1, '', 'Unable to connect/login to fencing device\n'),
-    lies({ run, target, looks }) {
-      // Off may happen to be true.
-      if (looks && !target.powered) return answer(run, target);
-      run.exit(looks ? 2 : 0, looks ? 'Status: OFF\n' : '');
-    },
+    lies: lie,
+    restarts: lie,
     late({ run, target, looks, action, by }) {
       if (looks) return answer(run, target);
       const took = delays.get(target.id) ?? LATE_MS;
@@ -176,7 +214,9 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       const before = mode(node);
       modes.set(node, next);
       delays.set(node, late);
-      if (next === 'lies') witness.lies(node);
+      if (next === 'restarts') restarts.set(node, { backAt: timeline.now + late, seenBy: new Set() });
+      else restarts.delete(node);
+      if (next === 'lies' || next === 'restarts') witness.lies(node);
       return before !== next;
     },
     mode,
@@ -192,7 +232,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     shots,
     timerReader: (by) => (node, answer) => {
       const target = hosts().find(({ id }) => id === node);
-      if (target === undefined || isSilent(by, target) || MUTE.includes(mode(node))) {
+      if (target === undefined || isSilent(by, target) || [...MUTE, 'restarts'].includes(mode(node))) {
         timeline.after(SILENCE_MS, () => answer(undefined));
         return;
       }

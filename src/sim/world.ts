@@ -18,6 +18,7 @@ import { createDrbdWorld } from './drbd.ts';
 import type { DeviceUse } from './drbd-device.ts';
 import { drbdPrograms } from './drbd-tools.ts';
 import { meet, repair, settle } from './ending.ts';
+import { answersPing, createFalseReadings } from './false-readings.ts';
 import { createFencingInvariants } from './fencing-invariants.ts';
 import { createFrameInvariants } from './frame-invariants.ts';
 import { createGuests } from './guests.ts';
@@ -143,6 +144,7 @@ export function createWorldFrom(
         },
       }),
   );
+  const falseReadings = createFalseReadings({ config, timeline, network, host, invariants });
   const power = createPowerWorld({
     timeline,
     dice: dice.fork(),
@@ -155,7 +157,8 @@ export function createWorldFrom(
         tell('world', `the fence device switches ${host(target).name} off for ${host(by).name}`);
       },
       readOff: (target) => invariants.nodeProven(target),
-      lies: (target) => invariants.excuse(target),
+      lies: falseReadings.watch,
+      readFalseOff: falseReadings.read,
     },
   });
   const drbd = createDrbdWorld(
@@ -179,7 +182,10 @@ export function createWorldFrom(
   const wires: Wires = {
     network,
     sockets: new Map(),
-    record: (node, packet) => intruders.record(node, packet),
+    record(node, packet) {
+      intruders.record(node, packet);
+      falseReadings.sent(node, packet.place);
+    },
     answers: (node) => hosts.some(({ id, answers }) => id === node && answers),
   };
   const lives = new Map<number, number>();
@@ -208,8 +214,10 @@ export function createWorldFrom(
     deadtime: config.heartbeat.deadtime,
     log: log.of('witness'),
   });
-  const own = new Set(config.nodes.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)));
-  const pings = createPingTarget(dice.fork(), (address) => own.has(address));
+  const pings = createPingTarget(dice.fork(), (by, address) => {
+    const place = network.find({ host: address, port: 0 });
+    return place && answersPing(network, by, host(place.node), place.link);
+  });
   const failures: unknown[] = [];
   const hosts: readonly SimHost[] = config.nodes.map((self) =>
     createHost({
@@ -251,7 +259,7 @@ export function createWorldFrom(
         drbd.powerLost(self.id);
         locks.powerLost(self.id);
         invariants.off(self.id);
-        if (power.mode(self.id) === 'lies') invariants.excuse(self.id);
+        falseReadings.powerLost(self.id);
         // With the fence method `self` elapsed time is the proof, which is judged by the real loss of power.
         if (self.fence.some((method) => method.self === true)) invariants.nodeProven(self.id);
       },

@@ -32,7 +32,7 @@ function answering(...answers: readonly AgentAnswer[]): AttemptPorts & { readonl
     const answer = left.shift();
     return answer === undefined ? Promise.reject(new Error('asked too often')) : Promise.resolve(answer);
   };
-  return { clock: createClock(), call, report: () => {}, asked };
+  return { clock: createClock(), call, report: () => {}, trust: () => 'trusted', asked };
 }
 
 const never = new AbortController().signal;

@@ -108,7 +108,8 @@ async function createHosts(): Promise<Hosts> {
   await writeKey(lab);
   await writeFile(witness, WITNESS);
   await chmod(witness, 0o755);
-  for (const node of lab.nodes) await lab.install(node, `exec ${picketd(lab, node)}\n`);
+  for (const node of lab.nodes)
+    await lab.install(node, `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node)}\n`);
   const looks = async (service: string): Promise<readonly { at: number; node: string }[]> => {
     const text = await readFile(`${lab.shared}/${service}.log`, 'utf8').catch(() => '');
     const lines = text.split('\n').slice(0, -1);

@@ -4,25 +4,32 @@
 #   stuck        acknowledges every order and does nothing
 #   order-delay  takes that many seconds for each order before it acknowledges it
 #   off-delay    acknowledges "off" at once; the power goes that many seconds later
+#   false-off    "always": reports off and discards commands; "early": reports off from the power-off command on
 lab=$1 node=$2
 shift 2
 case $1 in get | set | check) ;; *) shift ;; esac
 dir=$lab/nodes/$node
 echo "$(date +%s%3N) $*" >>"$dir/bmc.log"
 power() { "$lab/bin/power.sh" "$lab" "$node" "$@"; }
+false_off=
+[ -e "$dir/false-off" ] && read -r false_off <"$dir/false-off"
 case $1 in
   get)
     shift
     for name; do
       case $name in
-        power) echo "power:$(power get)" ;;
+        power) case $false_off in always | ordered) echo power:0 ;; *) echo "power:$(power get)" ;; esac ;;
         boot) echo boot:none ;;
         identify) echo identify:0 ;;
       esac
     done ;;
   set)
     [ -e "$dir/order-delay" ] && sleep "$(cat "$dir/order-delay")"
-    [ -e "$dir/stuck" ] && exit 0
+    [ -e "$dir/stuck" ] || [ "$false_off" = always ] && exit 0
+    case "$false_off $2 $3" in
+      'early power 0') echo ordered >"$dir/false-off" ;;
+      'ordered power 1') echo early >"$dir/false-off" ;;
+    esac
     case "$2 $3" in
       'power 1') power on ;;
       'power 0' | 'shutdown '*)

@@ -96,6 +96,8 @@ export interface Lab {
   setPassword(node: string, password: string): Promise<void>;
   /** A stuck BMC acknowledges orders and does nothing. */
   setStuck(node: string, stuck: boolean): Promise<void>;
+  /** `always`: the BMC reports off and discards commands. `early`: it reports off from the command on; see `setSlow`. */
+  setFalseOff(node: string, when: 'always' | 'early' | 'never'): Promise<void>;
   /**
    * `silent`: what is sent to the BMC gets lost at the switch. `refusing`: nothing listens on its port any more. Both lose
    * their sessions, none loses the node's power.
@@ -275,6 +277,7 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
       await startBmc(place(node), password);
     },
     setStuck: (node, stuck) => setFile(own(node, 'stuck'), stuck ? '' : undefined),
+    setFalseOff: (node, when) => setFile(own(node, 'false-off'), when === 'never' ? undefined : when),
     async setReach(node, reach) {
       if (reach === 'silent') silent.add(node);
       else silent.delete(node);

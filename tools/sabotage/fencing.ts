@@ -47,6 +47,38 @@ export const FENCING: readonly Sabotage[] = [
     seeds: 20,
   },
   {
+    name: 'ping-ignored',
+    what: 'A device that reports off is believed although the host answers ping.',
+    rules: ['S1', 'S2'],
+    patches: [
+      { file: 'cluster/fencing/liveness.ts', find: 'if (reply !== undefined) return reply;', replace: 'void reply;' },
+    ],
+    seeds: 20,
+    scenario: 'device-reports-off-while-the-host-answers',
+  },
+  {
+    name: 'heartbeats-ignored',
+    what: 'A device that reports off is believed although the heartbeats of the node still arrive.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'cluster/fencing/liveness.ts', find: 'age < took)', replace: 'age < -took)' }],
+    seeds: 20,
+    scenario: 'device-reports-off-while-heartbeats-arrive',
+  },
+  {
+    name: 'restarted-bmc-believed',
+    what: 'A BMC that was silent is believed as soon as it reports off.',
+    rules: ['S1', 'S2'],
+    patches: [
+      {
+        file: 'fencing/agents/outages.ts',
+        find: 'export const STABLE_FOR: Millis = 30_000;',
+        replace: 'export const STABLE_FOR: Millis = 0;',
+      },
+    ],
+    seeds: 20,
+    scenario: 'bmc-restarts-while-its-node-is-cut-off',
+  },
+  {
     name: 'old-fence-counts',
     what: 'That a node was fenced once counts for its later starts too.',
     rules: ['S1', 'S2'],
@@ -105,8 +137,8 @@ export const FENCING: readonly Sabotage[] = [
     patches: [
       {
         file: 'fencing/comeback.ts',
-        find: 'lastShot + LANDS_WITHIN - clock.now()',
-        replace: '0 * lastShot * LANDS_WITHIN',
+        find: 'lastShot + landingTime(methods) - clock.now()',
+        replace: '0 * lastShot * landingTime(methods)',
       },
     ],
     seeds: 20,

@@ -2,11 +2,11 @@
 
 import type { EventFields } from '#src/cluster/api/event-log.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { checkDevice, type DeviceCheck } from '#src/fencing/agents/device-check.ts';
-import { fenceDevices, type ListedDevice } from '#src/fencing/agents/device-list.ts';
+import { fenceDevices, type ListedDevice, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { type KeptSessions, keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
 import { CALLS_PER_SHOT, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
@@ -29,6 +29,8 @@ export interface DeviceWatch {
   checkOpen(node: string): void;
   /** Takes the results of `picket fence --test` from here: they are as good as a check. */
   tried(node: string, tests: readonly Tried[]): void;
+  /** Records that these devices reported the node off during a fence, although it was alive. */
+  contradicted(node: NodeConfig, devices: readonly FenceDevice[], evidence: string): void;
   /** Devices that do not answer; undefined before all have been checked once. */
   faults(): readonly DeviceFault[] | undefined;
   /** Faults known by now, also before all devices have been checked. */
@@ -226,6 +228,16 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
         const { ok, why: reason, power, ms } = test;
         conclude(due, ok ? { ok, power, ms } : { ok, reason, ms });
       }
+    },
+    contradicted(node, devices, evidence) {
+      const { name } = node;
+      const reason =
+        `it reports that ${name} is off, but ${name} is alive: ${evidence}. ` +
+        'The device may have restarted or may control another machine, and is not trusted until it reports on. ' +
+        `If you have verified that ${name} is off and that something else uses its address, run \`picket confirm-down ${name} --although-power-is-on\``;
+      for (const due of devicesOf(node))
+        if (devices.some((device) => sameDevice(device, due.device)))
+          conclude(due, { ok: false, saysOff: true, reason, ms: 0 });
     },
     faults: () => (complete ? [...failing.values()] : undefined),
     knownFaults: () => [...failing.values()],

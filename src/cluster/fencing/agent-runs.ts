@@ -34,6 +34,7 @@ export interface FenceAgentRunsParts {
   readonly node: Pick<NodeDeps, 'self' | 'ports' | 'log' | 'events' | 'catalog'>;
   readonly config: () => ClusterConfig;
   readonly membership: () => Membership;
+  readonly liveness: FenceHelperDeps['liveness'];
   readonly clock: Clock;
 }
 
@@ -72,11 +73,18 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
 }
 
 /** The fence agents of a node: its helper's agents run only while the node is sure of itself. */
-export function fenceAgentRunsOf({ node, config, membership, clock }: FenceAgentRunsParts): FenceAgentRuns {
+export function fenceAgentRunsOf({
+  node,
+  config,
+  membership,
+  liveness,
+  clock,
+}: FenceAgentRunsParts): FenceAgentRuns {
   const { ports, log, catalog, events, self } = node;
   const confirmed = (): Promise<void> | undefined => membership().stallCheck.confirmed();
   return createFenceAgentRuns({
     ...{ self: self.id, config, clock, confirmed },
+    liveness,
     agreement: () => membership().agreement,
     restarting: () => membership().state === 'restarting',
     ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), confirmed, log, catalog },

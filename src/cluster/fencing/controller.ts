@@ -6,11 +6,9 @@
  */
 
 import type { EventFields } from '#src/cluster/api/event-log.ts';
-import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { type FenceRecord, fenceId, fenceKey, isOpen, readFence } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import { LANDS_WITHIN } from '#src/fencing/attempt.ts';
 import type {
   Comeback,
   FenceHelp,
@@ -21,6 +19,7 @@ import type {
   FenceWish,
 } from '#src/fencing/fence-types.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';
+import { landingTime } from '#src/fencing/power-times.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -194,7 +193,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       ...wait,
       delayWhy: why,
       precheck,
-      doubted: (device) => isDoubted(node, device),
       async announce() {
         if (run.record.attempts > 0 && asked === undefined) await deps.againPermitted();
         return announce(run);
@@ -209,12 +207,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
 
   function wishFor(node: NodeId, { record }: Run): FenceWish {
     return deps.asked(node) ?? record.wish ?? 'configured';
-  }
-
-  function isDoubted(node: NodeId, device: FenceDevice): boolean {
-    const target = nodeOf(node);
-    if (target === undefined) return false;
-    return doubtedDevices(deps.config().nodes, deps.ledger, target)(device);
   }
 
   /** Time for a target that is heard again to join: it needs a session, and the other members have to hear it, too. */
@@ -310,13 +302,13 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     run: Run,
     progress: Extract<FenceProgress, { type: 'confirmed' }>,
   ): Promise<void> {
-    const { method, evidence, agentMs } = progress;
+    const { method, evidence, agentMs, checkMs = 0 } = progress;
     const now = deps.clock.now();
     offAt.set(node, now);
     const why = `fenced by ${nameOf(deps.self)}${fromWhom(progress)} with ${method}: ${evidence}`;
     const due = progress.powerOn ? { restore: wishFor(node, run) } : {};
     const found = progress.alreadyOff ? ({ alreadyOff: true } as const) : {};
-    const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - run.orderedAt) };
+    const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - checkMs - run.orderedAt) };
     const inForce = prove(node, run, { method, evidence, agentMs, ...took, ...found, ...due }, why);
     // Powered on only now, so that the node can't come back before everybody knows that it was off.
     if (!(await inForce)) return;
@@ -361,7 +353,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     shooting(node) {
       const run = runs.get(node);
       if (run === undefined || !isOpen(run.record)) return false;
-      if (run.record.resumed === true && deps.clock.now() - begun < LANDS_WITHIN) return true;
+      const landing = landingTime(deviceMethods(nodeOf(node)));
+      if (run.record.resumed === true && deps.clock.now() - begun < landing) return true;
       return run.job === undefined ? !quiet : IN_THE_AIR.has(run.job.state.what);
     },
     offFor(node) {

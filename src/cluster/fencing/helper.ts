@@ -9,7 +9,7 @@ import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { fenceKey, readFence } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import type { FenceProgress } from '#src/fencing/fence-types.ts';
+import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
 import { fenceOnce, powerOnOnce, type RoundRequest, type RoundResult } from '#src/fencing/one-round.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
@@ -28,6 +28,7 @@ export interface FenceHelperDeps {
   /** Whether this daemon is about to end. */
   readonly restarting: () => boolean;
   readonly ports: FencerPorts;
+  readonly liveness: (node: NodeId) => Liveness;
   readonly emit: (event: EventFields) => void;
 }
 
@@ -88,7 +89,8 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
   async function turnOff(node: NodeConfig, request: RoundRequest, by: string): Promise<RoundResult> {
     const cancel = new AbortController();
     const observer = (progress: FenceProgress): void => observe(node, request.id, by, progress);
-    const attempt = { node: node.id, cancel, over: fenceOnce(request, deps.ports, observer, cancel.signal) };
+    const checked = { ...request, liveness: deps.liveness(node.id) };
+    const attempt = { node: node.id, cancel, over: fenceOnce(checked, deps.ports, observer, cancel.signal) };
     attempts.add(attempt);
     try {
       return await attempt.over;

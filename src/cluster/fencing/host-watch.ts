@@ -1,9 +1,10 @@
 /**
  * Asks the hosts of missing nodes by ping. One that answers has power: its daemon is gone or stands still, or
- * its datagrams get lost. That is told to people; it neither forbids a fence nor does silence prove anything.
+ * its datagrams get lost. An answer voids a report that the host is off (liveness.ts); silence proves nothing.
  */
+import { canonicalIp } from '#src/config/address.ts';
 import { isLoopback } from '#src/config/address-meanings.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
 import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -30,6 +31,21 @@ export interface HostWatchDeps {
 
 const ASK_EVERY: Millis = 5_000;
 
+/**
+ * The addresses at which only the node's host can answer. Nodes may share a host, as in a demonstration, and a management
+ * controller such as Intel AMT may share the address of its host and answer while the host is off.
+ */
+export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self: NodeId): readonly string[] {
+  const find = (wanted: NodeId): NodeConfig | undefined => nodes.find(({ id }) => id === wanted);
+  const addressesOf = (id: NodeId): readonly string[] => find(id)?.addresses.map(({ ip }) => ip) ?? [];
+  const devices = find(node)?.fence.flatMap((method) => method.devices) ?? [];
+  const ofDevices = devices.map(({ attributes }) =>
+    canonicalIp(attributes['ip'] ?? attributes['ipaddr'] ?? ''),
+  );
+  const shared = new Set([...addressesOf(self), ...ofDevices]);
+  return addressesOf(node).filter((ip) => !isLoopback(ip) && !shared.has(ip));
+}
+
 export function createHostWatch({ self, config, isMissed, commands, clock }: HostWatchDeps): HostWatch {
   const found = new Map<NodeId, string>();
   const silent = new Set<NodeId>();
@@ -37,10 +53,7 @@ export function createHostWatch({ self, config, isMissed, commands, clock }: Hos
   let stopped = false;
 
   async function ask(node: NodeId): Promise<string | undefined> {
-    const addresses = config().nodes.find(({ id }) => id === node)?.addresses ?? [];
-    // Where nodes share a host, as in a demonstration, this host itself would answer.
-    const others = addresses.map(({ ip }) => ip).filter((ip) => !isLoopback(ip));
-    const answer = await firstReached(commands, others);
+    const answer = await firstReached(commands, exclusiveAddresses(node, config(), self));
     if (answer.at === undefined) found.delete(node);
     else found.set(node, answer.at);
     if (answer.silent) silent.add(node);

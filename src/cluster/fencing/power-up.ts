@@ -11,8 +11,8 @@ import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
-import { LANDS_WITHIN } from '#src/fencing/attempt.ts';
 import type { Power } from '#src/fencing/power-look.ts';
+import { landingTime } from '#src/fencing/power-times.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
@@ -92,7 +92,8 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   /** Whether to wait: the others may be fencing each other just now, and late commands may still land. */
   function isEarly(): boolean {
     minoritySince = deps.minority() === undefined ? undefined : (minoritySince ?? clock.now());
-    return minoritySince !== undefined && clock.now() - minoritySince < LANDS_WITHIN;
+    const methods = config().nodes.flatMap(({ fence }) => fence);
+    return minoritySince !== undefined && clock.now() - minoritySince < landingTime(methods);
   }
 
   /** Resolves with the pause until the next look. */

@@ -6,7 +6,7 @@
 import { slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { type FenceRecord, fenceRecords, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
-import { LANDS_WITHIN } from '#src/fencing/attempt.ts';
+import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
 import { type Pace, type Place, type Turn, turnOf, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -60,7 +60,10 @@ export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
     configured: fencing.fenceDelay,
     skew: skewOf(heartbeat),
     deadtime: heartbeat.deadtime,
-    offMs: Math.min(LANDS_WITHIN, Math.max(...devices)),
+    offMs: Math.min(
+      landingTime(nodes.flatMap(({ fence }) => fence)),
+      Math.max(longestPowerWait(nodes), ...devices),
+    ),
     asksPings: pingTargets(config).length > 0,
   };
 }

@@ -15,20 +15,23 @@ import {
 } from './answer.ts';
 import { type AgentAction, type AgentQuestion, agentInput } from './input.ts';
 import { lastOutput, meaningfulLines } from './messages.ts';
+import { outagesOf } from './outages.ts';
 
 /** Never rejects. Settles within the device's timeout and the seconds it takes to kill the process group. */
-export function callAgent(
+export async function callAgent(
   ports: AgentPorts,
   device: FenceDevice,
   action: AgentAction,
   nodeName: string,
   cancel?: AbortSignal,
 ): Promise<AgentAnswer> {
-  if (device.agent !== IPMI_AGENT) return runProgram(ports, device, action, nodeName, cancel);
-  return callIpmi(ports, device, action, cancel).then((answer) => {
-    note(ports.log, device, action, nodeName, answer);
-    return answer;
-  });
+  const isBuiltIn = device.agent === IPMI_AGENT;
+  const answer = await (isBuiltIn
+    ? callIpmi(ports, device, action, cancel)
+    : runProgram(ports, device, action, nodeName, cancel));
+  if (isBuiltIn) note(ports.log, device, action, nodeName, answer);
+  outagesOf(ports.clock, device, nodeName).record(action, answer);
+  return answer;
 }
 
 /** As `callAgent`, for what needs no device. */

@@ -28,6 +28,7 @@ const DEVICE_MODES = choice<DeviceMode>(
     'reads-on',
     'late',
     'lies',
+    'restarts',
     'shares-power',
   ] as const),
 );

@@ -6,6 +6,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Planned, Simulation } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import { advised } from './advice.ts';
+import { bmcRestarts } from './bmc-restarts.ts';
 import { type RandomCluster, randomCluster } from './cluster.ts';
 import { combinedFaults } from './combined-faults.ts';
 import { withDiscardedCopy } from './discarded-copies.ts';
@@ -39,6 +40,7 @@ export function randomSimulation(seed: number, { nodes }: { readonly nodes?: num
   plan.push(...migrations(seed, cluster, length).filter(({ at }) => at < length));
   plan.push(...hostFaults(seed, cluster, length), ...pairFaults(seed, cluster, length));
   plan.push(...withdrawals(seed, cluster, length));
+  plan.push(...bmcRestarts(seed, cluster, length));
   plan.push(...advised(seed, cluster, length));
   // Sorting is stable: within one instant the order of the plan stays.
   return withDiscardedCopy({ xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length });

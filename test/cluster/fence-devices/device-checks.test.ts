@@ -76,7 +76,7 @@ test('and it proves nothing: its node is fenced only when it has said on before 
   await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
   for (const other of [1, 3]) world.network.cut(2, other);
   const wait = () => statusOf(world, 1).waits.find(({ what }) => what.includes('node2 is lost'))?.what ?? '';
-  await world.until('it is not believed', () => wait().includes('believed only after it has said on'));
+  await world.until('it is not believed', () => wait().includes('not trusted until it reports on'));
   await world.run(60_000);
   expect(eventsOf(world, 1).map(({ name }) => name)).not.toContain('fence.succeeded');
   world.power.setMode(2, 'ok');

@@ -54,6 +54,7 @@ function bed(given: { readonly ledger?: Ledger; readonly version?: number; reado
     config: () => clusterConfig({ nodes: 3, services: [] }),
     agreement: () => agreement,
     confirmed: () => undefined,
+    liveness: () => ({ check: async () => undefined, contradicted: () => {} }),
     restarting: () => false,
     ports: { ...ports, ...UNUSED_BY_PROGRAMS, catalog: createAgentCatalog(ports) },
     emit: () => {},

@@ -1,6 +1,6 @@
 /** Whether the host of a silent node has power, as far as ping tells. */
 import { expect, test } from 'vitest';
-import { createHostWatch } from '#src/cluster/fencing/host-watch.ts';
+import { createHostWatch, exclusiveAddresses } from '#src/cluster/fencing/host-watch.ts';
 import type { Commands } from '#src/host/ports.ts';
 import { createClock } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -25,4 +25,13 @@ test('an answer counts for the absence in which it came, and not for the next on
   [isHeard, code] = [false, 1];
   expect(hosts.answering().size).toBe(0);
   hosts.stop();
+});
+
+test('an address that the fence device shares with its host is not pinged', () => {
+  const config = clusterConfig({ nodes: 2, services: [] });
+  const [ip = '', ...others] = exclusiveAddresses(2, config, 1);
+  const amt = { name: 'amt', agent: 'fence_amt', action: '', attributes: { ip }, timeout: 60_000 };
+  const nodes = config.nodes.map((node) => ({ ...node, fence: [{ name: 'amt', devices: [amt] }] }));
+  expect(ip).not.toBe('');
+  expect(exclusiveAddresses(2, { ...config, nodes }, 1)).toEqual(others);
 });

@@ -120,6 +120,18 @@ describe('how long the power takes to go', () => {
     ],
   ])('%s', (_, fences, offMs) => expect(seen(fences).offMs).toBe(offMs));
 
+  test('is at least the power_wait of the built-in agent', () => {
+    const bmc = {
+      name: 'bmc',
+      agent: 'fence_ipmi',
+      action: '',
+      attributes: { power_wait: '25' },
+      timeout: 60_000,
+    };
+    const nodes = config.nodes.map((node) => ({ ...node, fence: [{ name: 'ipmi', devices: [bmc] }] }));
+    expect(paceOf({ ...config, nodes }, ledgerOf()).offMs).toBe(25_000);
+  });
+
   test('is longer where a member has met a device that is slow to answer', () => {
     const told = ledgerOf(record('devices:2', { faults: [], slowMs: 9_000 }));
     expect(paceOf(config, told).offMs).toBe(9_000);

@@ -1,0 +1,40 @@
+/** How long a device may need to cut the power, according to its `power_wait` and `power_timeout`. Pure. */
+import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
+import { IPMI_AGENT } from '#src/fencing/agents/ipmi/call.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+/** How long a power-off may take to have an effect: the default `power_timeout` of fence-agents. */
+export const LANDS_WITHIN: Millis = 20_000;
+
+/** Time after a power-off command during which no reading of these devices counts. */
+export function powerWait(devices: readonly FenceDevice[]): Millis {
+  return longest(devices, 'power_wait');
+}
+
+/** How long after `powerWait` the power is polled before the attempt fails. */
+export function pollingTime(devices: readonly FenceDevice[]): Millis {
+  const usual = Math.min(LANDS_WITHIN, Math.max(0, ...devices.map(({ timeout }) => timeout)));
+  return Math.max(usual, longest(devices, 'power_timeout'));
+}
+
+/** How long a power-off command to a device of these methods can still take effect. */
+export function landingTime(methods: readonly FenceMethod[]): Millis {
+  const devices = methods.flatMap((method) => method.devices);
+  return Math.max(LANDS_WITHIN, powerWait(devices) + longest(devices, 'power_timeout'));
+}
+
+/** The longest `power_wait` of any node. */
+export function longestPowerWait(nodes: readonly { readonly fence: readonly FenceMethod[] }[]): Millis {
+  return powerWait(nodes.flatMap(({ fence }) => fence.flatMap(({ devices }) => devices)));
+}
+
+/** Only the built-in agent is considered: external agents apply these attributes within their own call. */
+function longest(devices: readonly FenceDevice[], name: string): Millis {
+  const seconds = devices
+    .filter(({ agent }) => agent === IPMI_AGENT)
+    .flatMap(({ attributes }) => Object.entries(attributes))
+    .filter(([key]) => key.replaceAll('-', '_') === name)
+    .map(([, value]) => Number.parseFloat(value))
+    .filter(Number.isFinite);
+  return Math.ceil(1_000 * Math.max(0, ...seconds));
+}

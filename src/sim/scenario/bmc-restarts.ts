@@ -1,0 +1,35 @@
+/**
+ * BMCs that restart in random scenarios, mostly while their node is lost: a daemon that feeds the BMC's watchdog stalls
+ * with it, and a shared network port goes down with it. They have dice of their own and occur in every third scenario.
+ */
+import type { Millis } from '#src/host/ports.ts';
+import type { Action, Planned } from '#src/sim/action.ts';
+import { createDice } from '#src/sim/random.ts';
+import type { RandomCluster } from './cluster.ts';
+import { pair, soon } from './faults.ts';
+
+const SALT = 0xb3c;
+const ONE_OF = 3;
+
+export function bmcRestarts(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
+  if (seed % ONE_OF !== 0) return [];
+  const dice = createDice(seed ^ SALT);
+  const plan: Planned[] = [];
+  for (let at = 30_000 + dice.below(40_000); at < length; at += 70_000 + dice.below(60_000)) {
+    const [node, other] = pair(dice, cluster);
+    const silence = 1_000 + dice.below(cluster.deadtime + 20_000);
+    const ms = silence + soon(dice, 40_000);
+    const cause = dice.pick<Action>([
+      { kind: 'stop-daemon', node, ms },
+      { kind: 'stop-daemon', node, ms },
+      { kind: 'kill-daemon', node, restart: false },
+      { kind: 'isolate', node },
+      { kind: 'cut', from: other, to: node, oneWay: true },
+      { kind: 'fence', node: other, target: node, action: 'reboot' },
+    ]);
+    plan.push({ at, what: { kind: 'device', node, mode: 'restarts', ms: silence } }, { at, what: cause });
+    if (cause.kind === 'kill-daemon') plan.push({ at: at + ms, what: { kind: 'start-daemon', node } });
+    if (cause.kind === 'isolate' || cause.kind === 'cut') plan.push({ at: at + ms, what: { kind: 'heal' } });
+  }
+  return plan.filter((planned) => planned.at < length);
+}

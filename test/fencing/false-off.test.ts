@@ -1,0 +1,149 @@
+/** Cases in which a device's "off" is no proof, and cases in which it must remain one. Time is simulated. */
+import { describe, expect, test } from 'vitest';
+import type { FenceDevice } from '#src/config/model.ts';
+import type { AgentAnswer } from '#src/fencing/agents/answer.ts';
+import { outagesOf } from '#src/fencing/agents/outages.ts';
+import { look, shoot, verify } from '#src/fencing/attempt.ts';
+import { longestRound } from '#src/fencing/one-round.ts';
+import { type MethodPlan, planMethod } from '#src/fencing/plan.ts';
+import { landingTime } from '#src/fencing/power-times.ts';
+import type { AttemptPorts } from '#src/fencing/readings.ts';
+import { createClock } from '#src/sim/clock.ts';
+import { device, method } from '#test/fencing/support/world.ts';
+import { testDisk } from '#test/membership/support/disk.ts';
+
+const POWER = ['on', 'off', 'reboot', 'status'];
+const BMC = device({ agent: 'fence_ipmi' });
+const never = new AbortController().signal;
+
+function planOf(one: FenceDevice, actions: readonly string[] | undefined): MethodPlan {
+  const metadata = actions && { name: one.agent, actions: new Set(actions), parameters: new Map() };
+  const plan = planMethod(method('m', one), 'configured', () => metadata);
+  return plan.kind === 'plan' ? plan : expect.fail(plan.reason);
+}
+
+/** A device that always reports "off", and a host that responds until `aliveUntil`. */
+function setUp(aliveUntil = 0) {
+  const { timeline, life } = testDisk();
+  const clock = createClock(timeline, 0, life);
+  const began = clock.now();
+  const readAt: number[] = [];
+  const contradicted: string[] = [];
+  const ports: AttemptPorts = {
+    clock,
+    report: () => {},
+    trust: () => 'trusted',
+    async call(_, action) {
+      if (action !== 'status') return { kind: 'ok', text: '', readOff: true, ms: 0 };
+      readAt.push(Math.round(clock.now() - began));
+      return { kind: 'power', on: false, ms: 0 };
+    },
+    liveness: {
+      check: async () => (clock.now() - began < aliveUntil ? 'it answers ping' : undefined),
+      contradicted: (devices) => contradicted.push(...devices.map(({ name }) => name)),
+    },
+  };
+  const finish = async <T>(work: Promise<T>): Promise<T> => {
+    await timeline.run(120_000, () => {});
+    return work;
+  };
+  const attempt = async (plan: MethodPlan) => {
+    const shots = await shoot(ports, plan, never);
+    return shots.kind === 'shot' ? verify(ports, plan, shots.readOff, never) : shots;
+  };
+  return {
+    readAt,
+    contradicted,
+    fence: (plan: MethodPlan) => finish(attempt(plan)),
+    look: (plan: MethodPlan) => finish(look(ports, [plan], never)),
+  };
+}
+
+describe('a host that responds after the reading', () => {
+  test.each([
+    ['a power agent', 'fence_apc', POWER, 'failed'],
+    ['an agent without metadata', 'fence_own', undefined, 'failed'],
+    ['an agent that can only reboot', 'fence_rcd_serial', ['reboot'], 'failed'],
+    ['a storage agent', 'fence_scsi', ['on', 'off', 'status'], 'proven'],
+    ['a storage agent whose metadata could not be read', 'fence_scsi', undefined, 'proven'],
+    ['kdump', 'fence_kdump', ['off'], 'proven'],
+  ])('with %s', async (_, agent, actions, kind) => {
+    expect(await setUp(Infinity).fence(planOf(device({ agent }), actions))).toMatchObject({ kind });
+  });
+
+  test('discredits the device', async () => {
+    const { fence, contradicted } = setUp(Infinity);
+    expect(await fence(planOf(BMC, POWER))).toMatchObject({
+      reason: expect.stringContaining('it answers ping'),
+    });
+    expect(contradicted).toEqual([BMC.name]);
+  });
+
+  test('only delays the proof if it falls silent soon', async () => {
+    const { fence, contradicted, readAt } = setUp(4_000);
+    expect(await fence(planOf(BMC, POWER))).toMatchObject({ kind: 'proven' });
+    expect(readAt.at(-2)).toBeGreaterThanOrEqual(4_000);
+    expect(contradicted).toEqual([]);
+  });
+
+  test('is not "already off"', async () => {
+    expect(await setUp(Infinity).look(planOf(BMC, POWER))).toEqual({ kind: 'nothing' });
+    expect(await setUp().look(planOf(BMC, POWER))).toMatchObject({ kind: 'found' });
+  });
+});
+
+test('a storage device is not turned on after the fence when its metadata could not be read', () => {
+  expect(planOf(device({ agent: 'fence_scsi' }), undefined).on).toEqual([]);
+});
+
+describe('power_wait', () => {
+  const waiting = device({ agent: 'fence_ipmi', attributes: { power_wait: '30', power_timeout: '40' } });
+
+  test('passes before both readings that count', async () => {
+    const { fence, readAt } = setUp();
+    expect(await fence(planOf(waiting, POWER))).toMatchObject({ kind: 'proven' });
+    expect(readAt).toEqual([30_000, 30_000]);
+  });
+
+  test('passes between the readings of a node that is found off', async () => {
+    const bed = setUp();
+    await bed.look(planOf(waiting, POWER));
+    expect(bed.readAt).toEqual([0, 30_000]);
+  });
+
+  test('is left to an external agent', async () => {
+    const { fence, readAt } = setUp();
+    await fence(planOf({ ...waiting, agent: 'fence_ipmilan' }, POWER));
+    expect(readAt).toEqual([0]);
+  });
+
+  test('extends the timeouts, together with power_timeout', () => {
+    expect(landingTime([method('m', waiting)])).toBe(70_000);
+    expect(longestRound([method('m', waiting)]) - longestRound([method('m', BMC)])).toBe(50_000);
+  });
+});
+
+describe('after an outage of the device', () => {
+  const STEPS = {
+    silent: ['status', { kind: 'failed', failure: 'silent', reason: '', ms: 0 }],
+    on: ['status', { kind: 'power', on: true, ms: 0 }],
+    off: ['status', { kind: 'power', on: false, ms: 0 }],
+    accepted: ['off', { kind: 'ok', text: '', ms: 0 }],
+  } as const satisfies Record<string, readonly [string, AgentAnswer]>;
+
+  test.each<[string, readonly (keyof typeof STEPS | number)[], string]>([
+    ['a new "off" does not count', ['silent', 'accepted', 'off', 29_000, 'off'], 'settling'],
+    ['a stable "off" counts', ['silent', 'off', 31_000, 'off'], 'trusted'],
+    ['another outage restarts the wait', ['silent', 'off', 31_000, 'silent', 'off'], 'settling'],
+    ['"off" counts after "on"', ['silent', 'on', 'accepted', 'off'], 'trusted'],
+    ['"off" counts if the power-off caused the outage', ['accepted', 'silent', 35_000, 'off'], 'trusted'],
+  ])('%s', async (_, steps, trust) => {
+    const { timeline, life } = testDisk();
+    const outages = outagesOf(createClock(timeline, 0, life), BMC, 'node2');
+    for (const step of steps) {
+      if (typeof step === 'number') await timeline.run(step, () => {});
+      else outages.record(STEPS[step][0], STEPS[step][1]);
+    }
+    expect(outages.trust()).toBe(trust);
+  });
+});
