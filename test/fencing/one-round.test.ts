@@ -76,5 +76,5 @@ test('what was switched off is switched on again by the method that has confirme
 
 test('it is bounded by the deadlines of all its devices', () => {
   const slow = device({ agent: 'fence_x', timeout: 10_000 });
-  expect(longestRound([method('a', slow, slow), method('b', slow)])).toBe(70_000 + 40_000);
+  expect(longestRound([method('a', slow, slow), method('b', slow)])).toBe(90_000 + 50_000);
 });
