@@ -208,12 +208,6 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (doubt !== undefined) return doubt;
     const isSeen = drbd !== undefined && !('problem' in drbd);
     if (isSeen) call.frozen = isFrozen(drbd);
-    // The connection came back and was lost again between two checks. No earlier proof applies to the new loss.
-    const reconnectedAt = known().find(({ name }) => name === call.note.resource)?.since ?? 0;
-    if (call.state !== 'held' && reconnectedAt > call.askedAt) {
-      call.askedAt = clock.now();
-      begin(call);
-    }
     call.decision = decide(call, drbd);
     if (isSeen && call.state === 'frozen' && call.decision.kind === 'fenced')
       call.decision = decideResume(call.decision, drbd);

@@ -86,7 +86,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       for (const { service, name } of known()) {
         const found = restricted.get(service);
         const start = whyStale(copiesOf(name));
-        if (found !== undefined && start !== undefined) restricted.set(service, { start, ...found });
+        if (found === undefined || found.start !== undefined || start === undefined) continue;
+        restricted.set(service, { ...found, start, move: start });
       }
       return restricted;
     },

@@ -79,7 +79,7 @@ export function createUseData(deps: UseDataDeps): UseData {
   /** Stores the decision and has DRBD accept it. Resolves with the reason if that failed. */
   async function execute({ name, role }: DrbdResource, who: string): Promise<string | undefined> {
     if (!(await copies.choose(name, who)))
-      return 'the decision could not be stored in the ledger; check picket status and try again';
+      return 'the decision could not be stored in the ledger; check picket status, upgrade all members to this version, and try again';
     // A peer that has booted in the meantime may already be using its copy.
     const proofs = await provePeersOff(name);
     if (typeof proofs === 'string') return proofs;

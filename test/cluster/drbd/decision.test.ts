@@ -218,7 +218,7 @@ describe('claims', () => {
 });
 
 test('what was over stays over, and a new call always has its handler wait', () => {
-  for (const state of ['answered', 'frozen', 'pausing', 'stuck'] as const)
+  for (const state of ['answered', 'frozen', 'resuming', 'pausing', 'stuck'] as const)
     expect(nextDrbdState(state, 'asked')).toBe('held');
   expect(nextDrbdState('over', 'asked')).toBe('over');
   // The I/O is let go on only from where the peer was found to be off.
