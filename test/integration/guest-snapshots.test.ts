@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
+import { cutMigrationAt } from '#test/lab/migration-cut.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import {
@@ -58,6 +59,19 @@ test.skipIf(missing)('a live migration takes the snapshots and checkpoints along
   expect(await boots()).toBe(before);
   // Deleting a checkpoint removes its bitmap, so this fails if the bitmap did not arrive.
   await hosts.virsh('n1', 'checkpoint-delete', 'web0', 'monday');
+});
+
+test.skipIf(missing)('a torn migration leaves the guest and its snapshots on the source', async () => {
+  const before = await boots();
+  const cut = await cutMigrationAt(hosts.lab, 'finish-reply');
+  expect((await hosts.picket('n1', 'migrate', 'vm:web0', 'n2')).code).not.toBe(0);
+  expect(await cut.happened()).toBe(true);
+  await hosts.startedOn('vm:web0', 'n1');
+  await virshShows(hosts, 'n1', LIST, /^first\nsecond\n/);
+  await virshShows(hosts, 'n2', ['domstate', 'web0'], /^shut off/);
+  await cut.heal();
+  await expectWritesIntact(web);
+  expect(await boots()).toBe(before);
 });
 
 test.skipIf(missing)('after a crash, the guest starts from its overlay with its snapshots', async () => {
