@@ -53,6 +53,20 @@ remove_hook() {
   done
 }
 
+# picketd writes these drop-ins. Without a daemon that issues permits, the units could never start again.
+remove_unit_guards() {
+  for guard in /etc/systemd/system/*.d/50-managed-by-picket.conf; do
+    [ -e "$guard" ] || continue
+    rm -f "$guard"
+    rmdir "${guard%/*}" 2>/dev/null || :
+  done
+}
+
+# Runs when another version has replaced this one, before that version reloads systemd and restarts the daemon.
+after_replace() {
+  grep -qs PICKET_GUARD_UNITS /usr/lib/systemd/system/picket.service || remove_unit_guards
+}
+
 # Compiled code of the programs, which they keep beside them; that of earlier versions would pile up.
 drop_cache() { rm -rf /usr/lib/picket/dist/.cache; }
 
@@ -135,6 +149,7 @@ leave() {
   # Links to a page that is gone.
   rm -rf /var/lib/picket-web /var/lib/private/picket-web
   remove_hook
+  remove_unit_guards
   drop_cache
 }
 

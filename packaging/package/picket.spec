@@ -40,7 +40,7 @@ after_install
 
 %postun -p /bin/sh
 #FUNCTIONS#
-[ "$1" != 0 ] || after_remove
+if [ "$1" = 0 ]; then after_remove; else after_replace; fi
 
 %triggerin -p /bin/sh -- libvirt-daemon
 #FUNCTIONS#

@@ -45,11 +45,17 @@ export interface Agent {
   lend?(operation: Operation): Promise<OperationResult>;
   /** Whether the resource has a lockspace in the kernel's lock manager, which somebody has to lead; absent for types that have none. */
   readonly hasLockspace?: (attributes: Readonly<Record<string, string>>) => boolean;
+  /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
+  readonly unitOf?: (resource: Operation['resource']) => string | undefined;
   /** What a start needs on each node that may run the resource, all the time; absent for types that need nothing. */
   readonly groundwork?: Groundwork;
   /** Timing that only the installed agent can tell (OCF metadata). Falls back to `timing`. */
   timingOf?(operation: Operation): Promise<AgentTiming>;
 }
+
+/** Who may start a unit on this node: only Picket, also systemd on the `owner`, or an `operator` during a freeze. */
+export type UnitAccess = 'none' | 'owner' | 'operator';
+export type ManagedUnits = ReadonlyMap<string, UnitAccess>;
 
 /** Keeps ready what a start needs, whether the resource runs on this node or not: a replicated disk, connected. */
 export interface Groundwork {
@@ -207,6 +213,10 @@ export interface Operation {
   readonly probe?: boolean;
   /** With `probe`: the resource was started here, by an earlier daemon, and nobody has looked since. */
   readonly unseen?: boolean;
+  /** With `probe`: the resource is not expected here. The monitor must not change anything or wait for a transition. */
+  readonly passive?: boolean;
+  /** With a start: the systemd units of all resources that start together with this one. */
+  readonly units?: readonly string[];
   /** With `probe`: where the resource was to migrate from here. */
   readonly leftFor?: MigrationTarget;
   /** False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself. */

@@ -48,7 +48,7 @@ function reviewConfig(attributes: Attributes): readonly AttributeFinding[] {
   return [wrong('config_file', `the unit of the distribution reads ${CONFIG} only`, OWN_PROGRAM)];
 }
 
-function unitOf({ resource }: Operation): string {
+function unitOf(resource: Operation['resource']): string {
   const unit = given(resource.attributes, 'unit') ?? 'smbd.service';
   return unit.includes('.') ? unit : `${unit}.service`;
 }

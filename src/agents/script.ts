@@ -14,6 +14,7 @@ import { attribute, needless } from './mapped/attribute-kinds.ts';
 import { explainOutcome, failedByHost, resultOf } from './outcome-messages.ts';
 import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
 import { callSystemctl } from './systemctl.ts';
+import { permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
 const TIMING: AgentTiming = {
   startTimeout: 120_000,
@@ -44,7 +45,13 @@ export function createScriptAgent(): Agent {
     timing: TIMING,
     start: (operation) => failedByHost(() => start(operation)),
     stop: (operation) => failedByHost(() => stop(operation)),
-    monitor,
+    unitOf,
+    async monitor(operation) {
+      const result = await monitor(operation);
+      const unit = unitOf(operation.resource);
+      if (unit !== undefined) await updatePermit(operation, unit, result);
+      return result;
+    },
   };
 }
 
@@ -54,6 +61,8 @@ async function start(operation: Operation): Promise<OperationResult> {
   await files.makeFolder(`${operation.runFolder}/script`, 0o755);
   // The note tells a stop that something may run, also when the program file is gone.
   await files.writeDurably(markOf(operation), new TextEncoder().encode(`${fileOf(operation)}\n`));
+  const unit = unitOf(operation.resource);
+  if (unit !== undefined) await permitStart(operation, unit);
   const outcome = await call(operation, 'start');
   const result = resultOf(outcome, () => reasonOf(operation, 'start', outcome));
   if (outcome.kind === 'not-started' && !begun) await files.remove(markOf(operation));
@@ -68,6 +77,8 @@ function withRefusal(result: OperationResult, outcome: CommandOutcome): Operatio
 
 async function stop(operation: Operation): Promise<OperationResult> {
   const { files } = operation.ports;
+  const unit = unitOf(operation.resource);
+  if (unit !== undefined) await revokePermit(operation, unit);
   const file = await files.stat(fileOf(operation));
   if (file === undefined) {
     const begun = (await files.stat(markOf(operation))) !== undefined;
@@ -78,7 +89,6 @@ async function stop(operation: Operation): Promise<OperationResult> {
       timedOut: false,
     };
   }
-  const unit = unitOf(operation);
   if (unit !== undefined) await stopAtOnce(operation, unit);
   const outcome = await call(operation, 'stop');
   const result = resultOf(outcome, () => reasonOf(operation, 'stop', outcome));
@@ -138,20 +148,20 @@ function reasonOf(operation: Operation, action: string, outcome: CommandOutcome)
   return explainOutcome(`${fileOf(operation)} ${action}`, outcome, operation.timeout);
 }
 
-function fileOf({ resource }: Operation): string {
+function fileOf({ resource }: Pick<Operation, 'resource'>): string {
   return resource.attributes['file']?.trim() ?? '';
 }
 
 async function keepUnit(operation: Operation): Promise<void> {
-  const unit = unitOf(operation);
+  const unit = unitOf(operation.resource);
   if (unit === undefined) return;
   const active = await callSystemctl(operation, ['is-active', '--quiet', '--', unit]);
   if (active.kind === 'exited' && active.code === 0) await stopAfterPicket(operation, unit);
 }
 
 /** Unit of an init script of the distribution: systemd runs the script, or its successor, as a unit. */
-function unitOf(operation: Operation): string | undefined {
-  const [, name] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@:.-]+)$/.exec(fileOf(operation)) ?? [];
+function unitOf(resource: Operation['resource']): string | undefined {
+  const [, name] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@:.-]+)$/.exec(fileOf({ resource })) ?? [];
   return name && `${name.replace(/\.sh$/, '')}.service`;
 }
 

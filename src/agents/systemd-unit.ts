@@ -4,8 +4,21 @@ import type { Millis } from '#src/host/ports.ts';
 import type { MonitorResult } from './agent.ts';
 
 export const SHOWN = [
-  ...['Id', 'LoadState', 'ActiveState', 'SubState', 'Result', 'MainPID', 'ControlPID', 'TasksCurrent'],
-  ...['ControlGroup', 'UnitFileState', 'Type', 'TimeoutStartUSec', 'TimeoutStopUSec'],
+  'Id',
+  'LoadState',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'MainPID',
+  'ControlPID',
+  'TasksCurrent',
+  'ControlGroup',
+  'UnitFileState',
+  'Type',
+  'TimeoutStartUSec',
+  'TimeoutStopUSec',
+  'Job',
+  'Triggers',
 ] as const;
 
 export type UnitState = Readonly<Partial<Record<(typeof SHOWN)[number], string>>>;
@@ -21,7 +34,7 @@ export function parseUnit(text: string): UnitState | undefined {
 }
 
 /** Only `active` and `reloading` count as running; a failed unit without processes does not run. */
-export function judgeUnit(state: UnitState): MonitorResult {
+export function judgeUnit(state: UnitState, isProbe = false): MonitorResult {
   const name = state.Id ?? 'the unit';
   switch (state.ActiveState) {
     case 'active':
@@ -37,9 +50,12 @@ export function judgeUnit(state: UnitState): MonitorResult {
       return { status: 'failed', reason: `systemd is stopping ${name}` };
     case 'inactive':
     case 'failed':
-      return hasProcesses(state)
-        ? { status: 'failed', reason: `${name} is ${state.ActiveState}, but has processes left` }
-        : { status: 'not-running', reason: whyDown(name, state) };
+      if (hasProcesses(state))
+        return { status: 'failed', reason: `${name} is ${state.ActiveState}, but has processes left` };
+      // A start job waits for the unit's dependencies, and outlives the systemctl that queued it.
+      if (Number(state.Job) > 0)
+        return { status: isProbe ? 'unknown' : 'degraded', reason: `systemd has queued a job for ${name}` };
+      return { status: 'not-running', reason: whyDown(name, state) };
     default:
       return { status: 'unknown', reason: `${name} is in the state "${state.ActiveState ?? ''}"` };
   }

@@ -9,9 +9,11 @@ import type {
   OperationResult,
 } from './agent.ts';
 import { attribute } from './mapped/attribute-kinds.ts';
+import { failedByHost } from './outcome-messages.ts';
 import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 import { judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
+import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
 /** Timing of units without a limit of their own. */
 const TIMING: AgentTiming = {
@@ -31,7 +33,7 @@ const ATTRIBUTES: readonly AttributeSpec[] = [
 ];
 
 /** `unitOf` names the unit of a resource. */
-export function createSystemdAgent(unitOf: (operation: Operation) => string = ownUnit): Agent {
+export function createSystemdAgent(unitOf: (resource: Operation['resource']) => string = ownUnit): Agent {
   return {
     type: 'systemd',
     aliases: [],
@@ -40,16 +42,11 @@ export function createSystemdAgent(unitOf: (operation: Operation) => string = ow
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
-    start: (operation) => start(operation, unitOf(operation)),
-    stop: (operation) => stop(operation, unitOf(operation)),
-    monitor: async (operation) => {
-      const unit = unitOf(operation);
-      const found = await judge(operation, unit);
-      // Also for a unit that an earlier version of Picket has started.
-      if (found.status === 'running' && operation.probe !== true) await stopAfterPicket(operation, unit);
-      return found;
-    },
-    timingOf: async (operation) => timingOf(await show(operation, unitOf(operation))),
+    unitOf,
+    start: (operation) => failedByHost(() => start(operation, unitOf(operation.resource))),
+    stop: (operation) => failedByHost(() => stop(operation, unitOf(operation.resource))),
+    monitor: (operation) => monitor(operation, unitOf(operation.resource)),
+    timingOf: async (operation) => timingOf(await show(operation, unitOf(operation.resource))),
   };
 }
 
@@ -62,6 +59,7 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
       'systemd starts this unit at boot on its own; run "systemctl disable" on every node',
     );
   }
+  await permitStart(operation, unit);
   const outcome = await callSystemctl(operation, ['start', '--', unit]);
   if (outcome.kind !== 'exited' || outcome.code !== 0) {
     const reason = systemctlReason(outcome, operation.timeout);
@@ -74,7 +72,41 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   return failed(`${unit} does not run after its start${oneshot}${after.reason && `: ${after.reason}`}`);
 }
 
+/** A service that a socket, timer or path unit has started would keep running after the move to another node. */
 async function stop(operation: Operation, unit: string): Promise<OperationResult> {
+  const result = await stopUnit(operation, unit);
+  if (!result.ok) return result;
+  for (const triggered of await triggeredBy(operation, unit)) {
+    const stopped = await stopUnit(operation, triggered);
+    if (!stopped.ok) return stopped;
+  }
+  return result;
+}
+
+async function monitor(operation: Operation, unit: string): Promise<MonitorResult> {
+  const found = await judge(operation, unit);
+  await updatePermit(operation, unit, found);
+  if (operation.probe === true) return found;
+  // Also for a unit that an earlier version of Picket has started.
+  if (found.status === 'running') await stopAfterPicket(operation, unit);
+  if (found.status !== 'not-running') return found;
+  for (const triggered of await triggeredBy(operation, unit))
+    if ((await judge(operation, triggered)).status !== 'not-running')
+      return { status: 'failed', reason: `${unit} is inactive, but ${triggered} may still be running` };
+  return found;
+}
+
+async function triggeredBy(operation: Operation, unit: string): Promise<readonly string[]> {
+  if (!/\.(?:socket|timer|path|automount)$/.test(unit)) return [];
+  const state = await show(operation, unit);
+  // Without an answer, the default of systemd applies: the service of the same name.
+  if (typeof state === 'string') return [unit.replace(/\.\w+$/, '.service')];
+  return state.Triggers?.split(' ').filter(isUnitName) ?? [];
+}
+
+async function stopUnit(operation: Operation, unit: string): Promise<OperationResult> {
+  // The permit goes first, so that no queued job, socket, timer or path unit can start the unit again.
+  await revokePermit(operation, unit);
   await stopAtOnce(operation, unit);
   const outcome = await callSystemctl(operation, ['stop', '--', unit]);
   const after = await judge(operation, unit);
@@ -89,12 +121,12 @@ async function stop(operation: Operation, unit: string): Promise<OperationResult
 
 async function judge(operation: Operation, unit: string): Promise<MonitorResult> {
   const state = await show(operation, unit);
-  return typeof state === 'string' ? { status: 'unknown', reason: state } : judgeUnit(state);
+  return typeof state === 'string' ? { status: 'unknown', reason: state } : judgeUnit(state, operation.probe);
 }
 
 /** State of the unit; a string says why there is none. */
 async function show(operation: Operation, unit: string): Promise<UnitState | string> {
-  if (!/^[A-Za-z0-9@:_.\\-]+$/.test(unit)) return `"${unit}" is no name of a unit`;
+  if (!isUnitName(unit)) return `"${unit}" is no name of a unit`;
   const outcome = await callSystemctl(operation, ['show', `--property=${SHOWN.join(',')}`, '--', unit]);
   const state = outcome.kind === 'exited' && outcome.code === 0 ? parseUnit(outcome.stdout) : undefined;
   return state === undefined ? systemctlReason(outcome, operation.timeout) : counted(operation, state);
@@ -127,7 +159,7 @@ function timingOf(state: UnitState | string): AgentTiming {
   };
 }
 
-function ownUnit({ resource }: Operation): string {
+function ownUnit(resource: Operation['resource']): string {
   return fullName(resource.attributes['unit']?.trim() || resource.name);
 }
 

@@ -17,6 +17,7 @@ import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/orders.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
+import { strayServiceOf } from '#src/cluster/services/stray-watch.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { includesMember, sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -71,6 +72,11 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     }
     if (coordinator.published(from.id, service, reason)) return { type: 'done' };
     const { services } = coordinator;
+    const stray = strayServiceOf(service);
+    if (stray !== undefined) {
+      services.strayFound(stray, from.id, reason);
+      return { type: 'done' };
+    }
     const entry = services.entry(service);
     if (entry === undefined) return refuse('no such service');
     if (partial !== undefined) {

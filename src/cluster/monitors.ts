@@ -54,6 +54,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { createLifeSign, type LifeSign } from './life-sign.ts';
+import type { NodeStrays } from './node-strays.ts';
 import { createTakeoverPreparation } from './takeover.ts';
 
 export interface WatchesDeps {
@@ -77,6 +78,7 @@ export interface WatchesDeps {
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** What this node has found wrong with itself: the other members are told. */
   readonly ownWarnings: () => readonly Warning[];
+  readonly strays: NodeStrays;
   readonly events: EventLog;
   readonly redact: HealthWatchDeps['redact'];
 }
@@ -342,6 +344,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       unfence.follow();
       powerUp.start();
       hosts.start();
+      deps.strays.start();
       void lifeSign.start();
     },
     reloaded() {
@@ -349,6 +352,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       health.start();
       unfence.follow();
       notifier.reloaded();
+      deps.strays.follow();
     },
     follow() {
       recheckFenced();
@@ -360,6 +364,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       own.follow();
       loops.follow();
       lifeSign.follow();
+      deps.strays.follow();
     },
     peerChanged(change) {
       const { stoodStill } = deps.membership();
@@ -412,6 +417,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       powerUp.stop();
       hosts.stop();
       liveness.stop();
+      deps.strays.stop();
       lifeSign.stop();
       devices.stop();
       deviceFacts.stop();

@@ -9,6 +9,7 @@ import type {
   DoctorNode,
   KeyFacts,
   MemberLook,
+  StrayCopy,
 } from '#src/cluster/api/doctor.ts';
 import { DOCTOR_QUESTION } from '#src/cluster/api/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
@@ -31,6 +32,7 @@ export interface NodeDoctorDeps {
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly nodeName: (id: NodeId) => string;
   readonly status: () => StatusDocument;
+  readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
 }
 
 export interface NodeDoctor extends DoctorControl {
@@ -40,6 +42,8 @@ export interface NodeDoctor extends DoctorControl {
 
 /** Time for a member's answer: its longest look, HOST_CHECK_MS, and the way. */
 const ANSWER_WITHIN: Millis = 20_000;
+/** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
+const STRAY_SCAN_MS: Millis = 5_000;
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
@@ -50,18 +54,26 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const came = clock.wall();
     // Taken before anything is asked: the questions themselves are no news.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
-    const [host = { silent: [] }, key, drbd, problems] = await Promise.all([
+    const [host = { silent: [] }, key, drbd, problems, strays] = await Promise.all([
       node.lookAtHost?.(),
       keyHere(),
       node.drbd?.look(),
       problemsHere(),
+      deps.findStrays(STRAY_SCAN_MS),
     ]);
     const started = clock.wall() - (clock.now() - began);
     const isSilent = clock.wall() - came >= HOST_CHECK_MS;
     const late = `the check of the host took longer than ${HOST_CHECK_MS / 1_000} s: there may be more`;
     const told = { ...host, silent: [...host.silent, ...(isSilent ? [late] : [])] };
     const hasDrbd = drbd !== undefined && !('missing' in drbd);
-    const facts = { status, host: told, key, problems, ...(hasDrbd && { drbd }) };
+    const facts = {
+      status,
+      host: told,
+      key,
+      problems,
+      ...(hasDrbd && { drbd }),
+      ...(strays.length > 0 && { strays }),
+    };
     return { came, started, ...mapTexts(facts, configManager.redact), left: clock.wall() };
   }
 

@@ -6,6 +6,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -47,6 +48,14 @@ export function createNodeServices(
       (membership().agreement.activeView?.members ?? []).every(
         ({ id }) => id === self.id || hasAbility(membership().peer(id), 'controls-guests'),
       ),
+    runsOn(service) {
+      const { owner = 0, state, after } = serviceEntry(ledger(), service) ?? {};
+      // Without a view, what the stored ledger has about other nodes may be outdated.
+      if (owner !== self.id)
+        return owner !== 0 && membership().agreement.activeView !== undefined ? 'another-node' : undefined;
+      const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === incarnation.boot;
+      return isSameBoot && state === 'started' && after === undefined ? 'this-node' : undefined;
+    },
     ...about,
   });
   return withoutOthersInstances(local, (id) => {

@@ -60,6 +60,7 @@ import { createNodeDrbd } from './node-drbd.ts';
 import { createNodeLockspaces, type NodeLockspaces } from './node-lockspaces.ts';
 import { createNodeServices } from './node-services.ts';
 import { nodeStatus } from './node-status.ts';
+import { createNodeStrays } from './node-strays.ts';
 import { createMaintenance, type Maintenance } from './reload.ts';
 import { coordinate } from './start-coordinator.ts';
 import { plain } from './status/warnings.ts';
@@ -233,9 +234,11 @@ export class Node implements ClusterControl {
       ...{ configManager: () => this.#configManager, tests: () => this.#watches.tests },
       warn: (about, warning) => this.warn(about, warning),
     });
+    const strays = createNodeStrays(deps, this.#local, this.#configManager, this.#membership, this.#rpc);
     this.doctor = createNodeDoctor({
       ...{ ...parts, node: deps, rpc: () => this.#rpc, status: () => this.status() },
       configManager: this.#configManager,
+      findStrays: (limit) => strays.scan(limit),
     });
     this.report = createReportDesk({ ...parts, node: deps, rpc: () => this.#rpc });
     this.#forwarded = createForwardedCommands(clock);
@@ -246,7 +249,7 @@ export class Node implements ClusterControl {
     this.#watches = createWatches({
       ...{ ...parts, self: self.id, boot: incarnation.boot, rpc: () => this.#rpc },
       copies: this.drbd.copies,
-      ...{ catalog, dmiFolder, runFolder, events, ports: { ...ports, log } },
+      ...{ catalog, dmiFolder, runFolder, events, strays, ports: { ...ports, log } },
       redact: this.#configManager.redact,
       ownWarnings: () => [...this.#warnings.values(), ...this.#configManager.warnings()],
       quorate: () => this.#quorum.now().quorate,
@@ -278,9 +281,7 @@ export class Node implements ClusterControl {
    * `systemctl restart picket`: tells the peers, who then wait for this node instead of fencing it. Resolves when the
    * daemon may end, with `stop`; from now on it begins nothing.
    */
-  restarting(): Promise<void> {
-    return this.#membership.restarting();
-  }
+  readonly restarting = (): Promise<void> => this.#membership.restarting();
 
   /** Ends at once: no service is touched, nobody is told. */
   async stop(): Promise<void> {

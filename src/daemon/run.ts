@@ -5,6 +5,7 @@ import { largeFiles } from '#src/advice/large-files.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { keepLogsSmall } from '#src/agents/process-log.ts';
 import { agents } from '#src/agents/registry.ts';
+import { createUnitGuard } from '#src/agents/unit-guard.ts';
 import { createEventLog } from '#src/cluster/api/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { restartsText } from '#src/cluster/health/restart-watch.ts';
@@ -115,6 +116,9 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
       return { ...(await lookAtHost(host, options.state)), ...(slowest && { slowest }) };
     },
     gatherReport: createReportGatherer(host, self.name, options),
+    ...(process.env['PICKET_GUARD_UNITS'] === '1' && {
+      guardUnits: createUnitGuard({ runFolder: options.run, ports: host, log }),
+    }),
     rereadKeys: () => rereadKeys(files, config),
   });
   node.warn('ledger', problem);

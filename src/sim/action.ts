@@ -115,6 +115,8 @@ export type Action =
   | { readonly kind: 'crash'; readonly service: string; readonly resource?: string }
   /** Somebody migrates a guest to `target` without Picket (`virsh migrate`). */
   | { readonly kind: 'by-hand'; readonly service: string; readonly target: At }
+  /** An operator starts the service, or only `resource`, on a node without Picket (`systemctl start`). */
+  | { readonly kind: 'manual-start'; readonly service: string; readonly node: At; readonly resource?: string }
   | {
       readonly kind: 'behave';
       readonly service: string;

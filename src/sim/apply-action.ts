@@ -95,6 +95,10 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return crash(world, what);
     case 'by-hand':
       return moveByHand(world, what);
+    case 'manual-start':
+      return (
+        world.host(what.node).powered && world.services.startManually(what.service, what.node, what.resource)
+      );
     case 'behave':
       return behave(world, what);
     case 'operator':

@@ -36,6 +36,11 @@ export interface Invariants {
   /** An agent began to start the service on the node: from now on it may run there, until it is proven not to. */
   startBegan(service: string, node: number, resource?: string): void;
   active(service: string, node: number, is: boolean, resource?: string): void;
+  /**
+   * An operator started the resource without Picket. That is no violation by Picket, but starting anything of the
+   * service on that node is one as long as the operator's copy is active.
+   */
+  startedManually(service: string, node: number, resource: string): void;
   /** The service begins to migrate: from now on it may run on the target, too. */
   comes(service: string, from: number, to: number, resource?: string): void;
   /** The service is proven stopped on the node: its stop succeeded, or a probe found nothing of it. */
@@ -63,6 +68,7 @@ type Table = Map<string, Map<number, Set<string>>>;
 export function createInvariants(now: () => Millis): Invariants {
   const running: Table = new Map();
   const mayRun: Table = new Map();
+  const manual: Table = new Map();
   const unstoppable = new Set<string>();
   const excused = new Set<number>();
   const broken: Violation[] = [];
@@ -91,7 +97,16 @@ export function createInvariants(now: () => Millis): Invariants {
   const report: Accuse = (rule, words) => void broken.push(new Violation(rule, now(), words));
 
   return {
+    startedManually(service, node, resource) {
+      add(running, service, node, resource);
+      add(manual, service, node, resource);
+    },
     startBegan(service, node, resource = '') {
+      if (nodesOf(manual, service).has(node))
+        report(
+          'S6',
+          `${service} is being started on node ${node}, where a copy that Picket did not start is active`,
+        );
       for (const other of nodesOf(mayRun, service).keys()) {
         if (other === node || excused.has(other) || excused.has(node)) continue;
         const stuck = unstoppable.has(`${service}@${other}`);
@@ -115,7 +130,7 @@ export function createInvariants(now: () => Millis): Invariants {
     active(service, node, is, resource = '') {
       if (is) add(running, service, node, resource);
       else remove(running, service, node, resource);
-      if (!is) return;
+      if (!is) return remove(manual, service, node, resource);
       const nodes = [...nodesOf(running, service).keys()].filter((one) => !excused.has(one));
       if (nodes.length > 1) report('S1', `${service} is active on nodes ${nodes.join(' and ')}`);
     },

@@ -28,6 +28,8 @@ export interface ServiceWorld {
   moveByHand(service: string, node: number, to: number): boolean;
   /** Nodes on which a complete copy of the guest waits to be resumed. */
   copiesOf(service: string): readonly number[];
+  /** An operator starts the service, or one resource, without Picket. False if it is active there already. */
+  startManually(service: string, node: number, resource?: string): boolean;
   /** An operator stops the service on that node by hand. */
   cleanUp(service: string, node: number): void;
   /** Starts that were begun, in order: `service@node`. */
@@ -208,6 +210,15 @@ export function createServiceWorld(
     );
   }
 
+  /** A passive probe takes no time, so that the periodic ones do not shift the random numbers of a scenario. */
+  function probePassively(run: Run, service: string, node: number, resource: string): void {
+    const manner = of(service, node, resource).monitor ?? 'ok';
+    if (manner === 'hang') return;
+    if (manner === 'fail') run.exit(1, '', 'it cannot be told');
+    else if (guests.isBusy(service, node)) run.exit(BUSY, '', 'the guest is on its way');
+    else run.exit(invariants.isActive(service, node, resource) ? 0 : NOT_RUNNING);
+  }
+
   function look(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') return;
@@ -255,6 +266,13 @@ export function createServiceWorld(
       witness.movedByHand(service, to);
       return true;
     },
+    startManually(service, node, only) {
+      if (invariants.where(service).includes(node)) return false;
+      for (const resource of only === undefined ? (known.get(service) ?? []) : [only])
+        invariants.startedManually(service, node, resource);
+      witness.activeChanged(service, node, true);
+      return true;
+    },
     cleanUp(service, node) {
       allGone(service, node);
       witness.cleanedUp(service, node);
@@ -273,6 +291,7 @@ export function createServiceWorld(
       const [op = '', service = '', resource = ids.get(service)?.[0] ?? '', , target = ''] = run.command.args;
       const guest = { service, resource, node };
       if (op === 'monitor') look(run, service, node, resource);
+      else if (op === 'probe-passively') probePassively(run, service, node, resource);
       else if (op === 'start') settled(run, service, node, () => start(run, service, node, resource));
       else if (op === 'prepare') run.after(dice.between(5, 50), () => run.exit(0));
       else if (op === 'migrate' || op === 'migrate-paused')
@@ -312,7 +331,7 @@ export const simAgent: Agent = {
   start: (operation) => change(operation, 'start'),
   stop: (operation) => change(operation, 'stop'),
   async monitor(operation) {
-    const outcome = await call(operation, 'monitor');
+    const outcome = await call(operation, operation.passive === true ? 'probe-passively' : 'monitor');
     if (outcome.kind !== 'exited') return { status: 'unknown', reason: outcome.kind };
     if (outcome.code === NOT_RUNNING)
       return {

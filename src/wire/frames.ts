@@ -119,6 +119,8 @@ export type Reply =
       readonly stillRuns?: true;
       /** With `stopped`, on the source of a successful migration: the state to restore on the target. */
       readonly handover?: 'running' | 'paused';
+      /** With `may-run`: some of its resources run, and its last stop failed. */
+      readonly partlyRuns?: true;
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
@@ -331,6 +333,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       ...(wire.performed.migrating && { migrating: true }),
       ...((handover === 'running' || handover === 'paused') && { handover }),
       ...readFacts({ ...wire.performed, reason }),
+      ...(wire.performed.partlyRuns && { partlyRuns: true }),
     };
   }
   if (wire.report) {

@@ -1569,6 +1569,9 @@ export namespace picket {
         /** Performed handover. */
         handover: string;
 
+        /** Performed partlyRuns. */
+        partlyRuns: boolean;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1616,6 +1619,9 @@ export namespace picket {
 
             /** Performed handover */
             handover?: (string|null);
+
+            /** Performed partlyRuns */
+            partlyRuns?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

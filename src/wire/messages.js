@@ -3952,6 +3952,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [movedAway] Performed movedAway
          * @property {boolean|null} [stillRuns] Performed stillRuns
          * @property {string|null} [handover] Performed handover
+         * @property {boolean|null} [partlyRuns] Performed partlyRuns
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4048,6 +4049,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.handover = "";
 
         /**
+         * Performed partlyRuns.
+         * @member {boolean} partlyRuns
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.partlyRuns = false;
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4079,6 +4088,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.stillRuns);
             if (message.handover != null && $Object.hasOwnProperty.call(message, "handover") && message.handover !== "")
                 writer.uint32(/* id 8, wireType 2 =*/66).string(message.handover);
+            if (message.partlyRuns != null && $Object.hasOwnProperty.call(message, "partlyRuns") && message.partlyRuns !== false)
+                writer.uint32(/* id 10, wireType 0 =*/80).bool(message.partlyRuns);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4190,6 +4201,15 @@ export const picket = $root.picket = (() => {
                             message.handover = value;
                         else
                             delete message.handover;
+                        continue;
+                    }
+                case 10: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.partlyRuns = value;
+                        else
+                            delete message.partlyRuns;
                         continue;
                     }
                 }

@@ -32,6 +32,7 @@ export async function makeSystemdBed(): Promise<SystemdBed> {
       files: {
         ...files,
         read: (path) => files.read(root + path),
+        list: (path) => files.list(root + path),
         stat: (path) => files.stat(root + path),
         makeFolder: (path, mode) => files.makeFolder(root + path, mode),
         writeDurably: (path, data, mode) => files.writeDurably(root + path, data, mode),

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
 import { judgeUnit, parseSpan, parseUnit } from '#src/agents/systemd-unit.ts';
+import { createUnitGuard } from '#src/agents/unit-guard.ts';
 import { type Bed, makeBed, ports } from '#test/agents/bed.ts';
 import { makeSystemdBed, type SystemdBed } from '#test/agents/systemd-bed.ts';
 
@@ -169,6 +170,54 @@ describe('a unit', () => {
       .not.toMatch(new RegExp(`^(?:0|${before})$`));
     expect(await show('flushes.service', 'ActiveState')).toBe('deactivating');
     await init.run('touch', '/run/flushed');
+  });
+
+  it('with a queued start job is not stopped, even if systemctl fails to cancel the job', async () => {
+    await init.write('late.service', ['[Service]', 'Type=oneshot', 'ExecStart=/bin/sleep 1000']);
+    await init.write('queued.service', [
+      ...['Wants=late.service', 'After=late.service', 'RefuseManualStop=yes'],
+      ...['[Service]', 'ExecStart=/bin/sleep 1000'],
+    ]);
+    expect(await systemd.start(of('queued', {}, 2_000))).toMatchObject({ ok: false, timedOut: true });
+    expect(await systemd.monitor({ ...of('queued'), probe: true }, 0)).toEqual({
+      status: 'unknown',
+      reason: 'systemd has queued a job for queued.service',
+    });
+    expect(await systemd.stop(of('queued'))).toMatchObject({ ok: false });
+    await init.run('systemctl', 'cancel');
+    expect(await systemd.stop(of('queued'))).toEqual({ ok: true });
+  });
+
+  it('is not started again by a path unit after its stop', async () => {
+    await init.write('spool.service', ['[Service]', 'ExecStart=/bin/sleep 1000']);
+    await init.write('spool.path', ['[Path]', 'PathExists=/etc/hostname']);
+    const operation = of('spool');
+    const state = (unit: string): Promise<string> => init.run('systemctl', 'is-active', unit);
+    createUnitGuard(operation)(new Map([['spool.service', 'none']]));
+    await expect
+      .poll(() => init.run('systemctl', 'show', '--property=Documentation', 'spool.service'), {
+        timeout: 20_000,
+      })
+      .toContain('units.md');
+    expect(await systemd.start(operation)).toEqual({ ok: true });
+    await init.run('systemctl', 'start', 'spool.path');
+    await systemd.stop(operation);
+    await expect.poll(() => state('spool.path'), { timeout: 20_000 }).toBe('failed');
+    expect(await systemd.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
+  });
+
+  it('that has triggered a service is stopped together with that service', async () => {
+    await init.write('backup.service', ['[Service]', 'Type=oneshot', 'ExecStart=/bin/sleep 1000']);
+    await init.write('backup.timer', ['[Timer]', 'OnActiveSec=1ms', 'AccuracySec=1ms']);
+    const operation = of('nightly', { unit: 'backup.timer' });
+    const pid = (): Promise<string> =>
+      init.run('systemctl', 'show', '--value', '--property=MainPID', 'backup');
+    expect(await systemd.start(operation)).toEqual({ ok: true });
+    await expect.poll(pid, { timeout: 20_000 }).not.toBe('0');
+    await init.run('systemctl', 'stop', 'backup.timer');
+    expect(await systemd.monitor(operation, 0)).toMatchObject({ status: 'failed' });
+    expect(await systemd.stop(operation)).toEqual({ ok: true });
+    expect(await pid()).toBe('0');
   });
 
   it('gets the time that it asks for', async () => {

@@ -36,8 +36,9 @@ describe('random stories', () => {
     // Moved to a host without a member, a guest would be found by nobody: libvirt's hook refuses that, and no hook is here.
     // Who vouches without a look is wrong where Picket sees no more than he does.
     // What Picket does not start, nobody unmounts for a node that leaves.
+    // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
-    type Never = 'by-hand' | 'confirm-blindly' | 'mount' | 'unmount' | 'kernel';
+    type Never = 'by-hand' | 'manual-start' | 'confirm-blindly' | 'mount' | 'unmount' | 'kernel';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       ...{ 'power-on': true, 'power-off': true, reset: true, 'kill-daemon': true, 'start-daemon': true },
       ...{ 'restart-daemon': true, leave: true, pause: true, 'stop-daemon': true, cut: true, isolate: true },

@@ -71,6 +71,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   corrupt: one('corrupt', { node: NODE }),
   clock: one('clock', { node: NODE, by: fc.integer({ min: -10_000_000, max: 10_000_000 }) }),
   crash: one('crash', { service: SERVICE }, { resource: fc.constantFrom('web-part', 'disk') }),
+  'manual-start': one('manual-start', { service: SERVICE, node: NODE }),
   'by-hand': one('by-hand', { service: SERVICE, target: NODE }),
   behave: one('behave', {
     service: SERVICE,

@@ -10,6 +10,7 @@ import { OPERATORS } from './operators.ts';
 import { ORDERS } from './orders.ts';
 import { REPORTS } from './reports.ts';
 import type { Sabotage } from './sabotage.ts';
+import { STRAYS } from './strays.ts';
 import { WAITING } from './waiting.ts';
 import { WATCHDOGS } from './watchdogs.ts';
 
@@ -19,6 +20,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...HEARING,
   ...ORDERS,
   ...REPORTS,
+  ...STRAYS,
   ...MIGRATIONS,
   ...DISKS,
   ...LOCKS,

@@ -27,6 +27,7 @@ const PROBE_PAUSE_MS: Millis = 500;
 export async function monitorGuest(operation: Operation, depth: number): Promise<MonitorResult> {
   const guest = await openGuest(operation);
   let sight = await guest.look();
+  if (operation.passive === true) return judgePassively(guest, sight);
   let result = await judge(guest, sight);
   // A probe decides whether the guest may run here: it waits for what is about to settle.
   while (operation.probe === true && result.status === 'unknown' && isPassing(guest, sight)) {
@@ -58,6 +59,14 @@ async function withHandover(guest: Guest, result: MonitorResult): Promise<Monito
   const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
   const why = isWaiting && leftFor !== undefined ? await resumeOnTarget(guest, leftFor) : undefined;
   return why === undefined ? result : { status: 'unknown', reason: why };
+}
+
+/** Only libvirt is asked, because this runs periodically for every guest that belongs to another node. */
+function judgePassively(guest: Guest, sight: Sight): MonitorResult {
+  if (sight.kind === 'known') return judgeKnown(guest, sight.domain);
+  return sight.kind === 'absent'
+    ? { status: 'not-running', reason: '' }
+    : { status: 'unknown', reason: sight.words };
 }
 
 /** Whether another look may soon say more: libvirt may be about to start, or to be done with the guest. */

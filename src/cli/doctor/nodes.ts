@@ -9,6 +9,7 @@ import type { HostFacts } from '#src/inspect/host-facts.ts';
 import { clockTime } from '../times.ts';
 import { listed, times } from '../words.ts';
 import { type Area, asStep, type Finding, stepIn, type Well } from './finding.ts';
+import { strayFindings } from './services.ts';
 import { drbdFindings, drbdWell } from './storage.ts';
 
 interface Seen {
@@ -31,6 +32,7 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...keyFindings(node, look, nodes),
       ...clockFindings(one, nodes),
       ...drbdFindings(node, look.drbd),
+      ...strayFindings(node, look),
       ...look.problems.map((problem) => lack(node, problem, asStep('picket check --all-nodes'))),
     ];
   });

@@ -1,11 +1,25 @@
 /** Judges the services of a status document: failed, restarting again and again, left alone, forgotten. Pure. */
 import { picket } from '#src/advice/picket.ts';
+import type { MemberLook } from '#src/cluster/api/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/cluster/api/status.ts';
 import { stuckText } from '../status/services.ts';
 import { type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
 
 export function serviceFindings(status: StatusDocument): readonly Finding[] {
   return status.services.flatMap((service) => judge(service, status));
+}
+
+/** Copies that the node found during this run of doctor, before the periodic probe has reported them. */
+export function strayFindings(node: string, { strays = [], status }: MemberLook): readonly Finding[] {
+  return strays.map(({ service, resources }) => {
+    const owner = status.services.find(({ id }) => id === service)?.owner ?? null;
+    const text =
+      owner === null
+        ? `${service} should be stopped, but is active on ${node} (${resources.join(', ')})`
+        : `${service} is also active on ${node} (${resources.join(', ')}), although ${owner} owns it`;
+    const steps = [{ ...picket('test', 'stop', service), on: node }];
+    return { area: 'services', severity: 'error', nodes: [node], text, steps };
+  });
 }
 
 function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly Finding[] {

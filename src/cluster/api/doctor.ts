@@ -46,6 +46,14 @@ export interface MemberLook {
   readonly drbd?: readonly DrbdResource[] | DrbdProblem;
   /** What the host lacks for the cluster.xml in force. */
   readonly problems: readonly ConfigProblem[];
+  /** Services that are active on this member although it does not own them; absent if there are none. */
+  readonly strays?: readonly StrayCopy[];
+}
+
+export interface StrayCopy {
+  readonly service: string;
+  /** The active resources, as `type:name`. */
+  readonly resources: readonly string[];
 }
 
 export interface KeyFacts {

@@ -1,5 +1,5 @@
 /** Everything that a node is created with. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
@@ -79,6 +79,8 @@ export interface NodeDeps {
   readonly lookAtHost?: () => Promise<HostFacts>;
   /** Gathers this host's part of `picket report`; absent where that can't be done. */
   readonly gatherReport?: GatherReport;
+  /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */
+  readonly guardUnits?: (units: ManagedUnits) => void;
   /** Reads the key file again; absent where the keys never change. */
   readonly rereadKeys?: () => Promise<ClusterKeys | { readonly problem: string }>;
 }

@@ -18,7 +18,7 @@ import type { Migratable } from '#src/resources/migratable.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
-import { mayRunOn, newEntry, wantsStart } from '#src/resources/rules/service-record.ts';
+import { isSettledWithout, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleaning } from './clean-up.ts';
@@ -87,6 +87,8 @@ export interface ServiceController
   inDoubt(service: string): boolean;
   /** Notes that the member may run the service without owning it: nobody else starts it before that is settled. */
   doubt(service: string, node: NodeId): void;
+  /** Handles a member's report that it has active resources of a service that it does not own. */
+  strayFound(service: string, node: NodeId, resources: string): void;
   /** Places what waits, moves what has to leave, fails back; call it when anything changed. */
   evaluate(): void;
   /** Reason for which the service's stop or restart in place has to wait; undefined when it need not. */
@@ -140,10 +142,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   const runner = createOrderRunner({
     ...deps,
     known: (id) => index().find(id) !== undefined,
-    isOff(id) {
-      const entry = index().entry(id);
-      return entry !== undefined && entry.owner === 0 && !wantsStart(entry);
-    },
+    entry: (id) => index().entry(id),
     canMoveExternally: (id) => is(id, deps.canMoveExternally),
     mustLend: (id) => is(id, deps.mustLend),
     stopsFirst: (id, node) => stopsFirst(index(), id, node, (other) => runner.mayRunOn(other, node)),
@@ -280,6 +279,16 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     },
     inDoubt: (id) => runner.doubtAbout(id) !== undefined,
     doubt: (service, node) => runner.doubt({ service, node }),
+    strayFound(service, node, resources) {
+      const entry = index().entry(service);
+      if (entry === undefined || entry.frozen || deps.maintenance() || !deps.members.has(node)) return;
+      if (!isSettledWithout(entry, node) || runner.mayRunOn(service, node)) return;
+      deps.log.warn(
+        { service, node: nodeName(node), resources },
+        'the service is active on a node that does not own it',
+      );
+      runner.doubt({ service, node });
+    },
     evaluate: () => evaluate(),
     stopWaits: runner.waits,
     isChanging: (id) => deps.isChanging(id),

@@ -8,6 +8,8 @@ import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { type Clock, type Log, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
+import { wantsStart } from '#src/resources/rules/service-record.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { acceptOnTarget, createMigrationRunner, type Perform } from './migration-runner.ts';
 import { findMovedExternally } from './moved-externally.ts';
 import { oncePerBurst } from './once-per-burst.ts';
@@ -21,8 +23,9 @@ export interface OrderRunnerDeps {
   readonly members: ReadonlySet<NodeId>;
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;
-  /** Whether the service runs nowhere by its entry, and is not to be started. */
-  readonly isOff: (service: string) => boolean;
+  readonly entry: (service: string) => ServiceEntry | undefined;
+  /** Whether the cluster is in maintenance. */
+  readonly maintenance: () => boolean;
   /** Whether the service can be moved without Picket. */
   readonly canMoveExternally: (service: string) => boolean;
   /** See mustLend. */
@@ -207,6 +210,10 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     while (!stopped) {
       const performed = await deps.perform(node, service, operation);
       if (stopped || !doubts.has(doubt)) return;
+      const entry = deps.entry(service);
+      const isRunning = performed.kind === 'done' && performed.state === 'running';
+      // A guest that was migrated without Picket has now been adopted on that node.
+      if (isRunning && entry?.owner === node && entry.state === 'started') break;
       if (
         performed.kind === 'done' &&
         (performed.state === 'stopped' || (operation === 'stop' && performed.ok))
@@ -216,13 +223,21 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
         { service, node, reason: performed.reason },
         'a member that does not own the service may run it',
       );
-      if (operation === 'stop' && performed.kind === 'done' && deps.isOff(service)) {
+      const stopFailed = operation === 'stop' && performed.kind === 'done';
+      const isUnstoppable =
+        performed.kind === 'done' && (performed.stillRuns ?? performed.partlyRuns) === true;
+      const isUnowned = entry?.owner === 0 && entry.state !== 'error';
+      if (isUnowned && (isUnstoppable || (stopFailed && !wantsStart(entry)))) {
         // The stop failed, but the entry says stopped: now it will name this member, and a person can see to it.
         doubts.delete(doubt);
         deps.apply(service, { type: 'reported', node, state: 'may-run', reason: performed.reason });
         return;
       }
-      if (performed.kind === 'done' && performed.state === 'running') {
+      if (isRunning && isUnowned && (deps.canMoveExternally(service) || entry.frozen || deps.maintenance())) {
+        deps.apply(service, { type: 'reported', node, state: 'running' });
+        break;
+      }
+      if (!isUnowned && (isRunning || isUnstoppable)) {
         // Two copies: an operator has to decide. The member is asked again until one is gone.
         if (deps.known(service))
           deps.apply(service, { type: 'probed', node, state: 'running', reason: performed.reason });

@@ -1,5 +1,6 @@
 /** Runs services on this node: carries out the orders of the cluster, monitors what runs, and knows what may run. */
-import type { ServiceConfig } from '#src/config/model.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import { isTouched } from './config-change.ts';
 import { createGroundwork } from './groundwork.ts';
@@ -20,6 +21,7 @@ import {
 } from './order-queue.ts';
 import { createResourceRunner } from './resource-runner.ts';
 import { createSlots } from './slots.ts';
+import { createStrayFinder } from './stray-finder.ts';
 import { createSubtreeState, endTries, resetSubtrees } from './subtree-state.ts';
 
 export function createLocalServices(deps: LocalDeps): LocalServices {
@@ -46,9 +48,11 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   const locals = new Map<string, Local>();
   let configured = byId(deps.services);
   let { configId } = deps;
+  const trees = { clock, runner, reported: deps.reported, isUsedByOthers };
+  const strays = createStrayFinder(trees);
   const performer = createPerformer({
     local: deps,
-    runner,
+    trees,
     journal,
     monitoring,
     configured: (id) => configured.get(id),
@@ -73,7 +77,18 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     return fresh;
   }
 
+  function isUsedByOthers(service: string, resource: ResourceConfig): boolean {
+    const identity = identityOf(resource);
+    return [...locals.values()].some(
+      ({ id, active }) =>
+        id !== service &&
+        active !== undefined &&
+        startOrder(active).some((one) => identityOf(one) === identity),
+    );
+  }
+
   function makeOrder(id: string, kind: OrderKind, progressed?: Progress): Order {
+    strays.cancel(id);
     sequence += 1;
     const mark = `${deps.nodeName}/${id}/${clock.wall().toString(36)}-${sequence}`;
     const { promise, resolve } = Promise.withResolvers<OrderResult>();
@@ -110,6 +125,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     order.resolve(await performer.perform(service, order, problem));
     release();
     service.orders.finished();
+    const isStopped = order.kind === 'stop' && service.phase === 'stopped' && service.orders.idle();
+    if (isStopped && !closed && order.service !== undefined) strays.calibrate(order.service);
   }
 
   async function askHost(id: string): Promise<void> {
@@ -139,6 +156,10 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       const result = (await order(id, 'probe')) as ProbeResult;
       void askHost(id);
       return result;
+    },
+    findStrays: async (id) => {
+      const service = configured.get(id);
+      return service === undefined || closed || !local(id).orders.idle() ? [] : strays.find(service);
     },
     change: async (id, step) => (await order(id, step)) as TreeResult,
     prepare: async (id) => (await order(id, 'prepare')) as TreeResult,
@@ -228,6 +249,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     close: async () => {
       closed = true;
       groundwork.stop();
+      strays.cancelAll();
       for (const service of locals.values()) {
         // An operation in progress still comes to its end; the service is not monitored afterwards.
         service.frozen = true;
@@ -241,6 +263,10 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
 }
 
 const nothing = Promise.resolve(undefined);
+
+function identityOf({ type, name, attributes }: ResourceConfig): string {
+  return JSON.stringify([type, name, Object.entries(attributes).toSorted(([a], [b]) => a.localeCompare(b))]);
+}
 
 function byId(services: readonly ServiceConfig[]): ReadonlyMap<string, ServiceConfig> {
   return new Map(services.map((service) => [service.id, service]));

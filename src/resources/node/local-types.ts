@@ -32,6 +32,11 @@ export interface LocalServices {
   stop(serviceId: string): Promise<TreeResult>;
   /** Looks at every resource and changes nothing. Waits for operations in progress. Never rejects. */
   probe(serviceId: string): Promise<ProbeResult>;
+  /**
+   * Returns the ids of the active resources of a service that should not run here. Changes nothing, and returns none if
+   * an order for the service is pending or arrives during the probe. Never rejects.
+   */
+  findStrays(serviceId: string): Promise<readonly string[]>;
   /** Interrupts a migration of the service that is in progress. Only a look then tells where the service runs. */
   breakOff(serviceId: string): void;
   /** Waits for the operations of this service that are in progress or queued, then looks. */
@@ -145,6 +150,8 @@ export interface ProbeResult {
   readonly stillRuns?: true;
   /** With `stopped`: see MonitorResult.handover. */
   readonly handover?: Handover;
+  /** With `may-run`: some of its resources run, and its last stop failed. */
+  readonly partlyRuns?: true;
 }
 
 export type LocalEvent =
@@ -213,6 +220,8 @@ export interface LocalDeps {
   /** Whether the service migrates, and whether an operator sees to it, by the ledger. Never, unless given. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
+  /** The node on which the ledger has the service running: this node in this boot, another node, or none. */
+  readonly runsOn?: (service: string) => 'this-node' | 'another-node' | undefined;
   /** Why no groundwork is brought up now. Never, unless given. */
   readonly forbidsGroundwork?: () => string | undefined;
   /** Called when something else speaks against a service here than before: see LocalServices.groundwork. */

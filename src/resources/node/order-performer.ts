@@ -12,11 +12,11 @@ import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
 import { isLook, type Order, type OrderQueue, type OrderResult } from './order-queue.ts';
 import { endOrphans } from './orphans.ts';
-import type { ResourceRunner, Work } from './resource-runner.ts';
+import type { Work } from './resource-runner.ts';
 import { createSubtreeRecovery, type SubtreeRecovery } from './subtree-recovery.ts';
 import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from './subtree-state.ts';
 import { probeTree } from './tree-probe.ts';
-import { startTree, stopTree } from './tree-runner.ts';
+import { startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
 
 /** A service on this node. */
 export interface Local {
@@ -32,7 +32,7 @@ export interface Local {
 
 export interface PerformerDeps {
   readonly local: LocalDeps;
-  readonly runner: ResourceRunner;
+  readonly trees: TreeDeps;
   readonly journal: OperationJournal;
   readonly monitoring: Monitoring;
   /** The service in the current configuration. */
@@ -57,9 +57,9 @@ export function step(service: Local, type: LocalStep['type']): void {
 }
 
 export function createPerformer(deps: PerformerDeps): Performer {
-  const { runner, journal, monitoring, configured } = deps;
+  const { trees, journal, monitoring, configured } = deps;
   const { ports, log, registry, reported } = deps.local;
-  const trees = { clock: ports.clock, runner, reported };
+  const { runner } = trees;
   /** Operations whose program could not be ended: those of an earlier daemon, and starts that hang in the kernel. */
   let orphaned: readonly NotedOperation[] = [];
   const changer = createChanger<Local>({
@@ -156,14 +156,18 @@ export function createPerformer(deps: PerformerDeps): Performer {
         service.id,
         startOrder(config).map(({ id }) => id),
       );
+    const isRepeated = service.phase === 'running';
     step(service, 'start');
     service.active = config;
     resetSubtrees(service.subtrees);
     await monitoring.end(service.id);
     const groups: ProcessId[] = [];
-    const result = await startTree(trees, config, work(service, order, groups), (root, reason) =>
-      recovery.leave(service, order, groups, root, reason),
-    );
+    const job = work(service, order, groups);
+    let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
+    if (result.ok)
+      result = await startTree(trees, config, job, (root, reason) =>
+        recovery.leave(service, order, groups, root, reason),
+      );
     step(service, result.ok ? 'started' : 'start-failed');
     if (!result.ok) noteHanging(service, order, groups);
     if (!hangs(order)) journal.done(order.id, true);
@@ -298,7 +302,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const guest = { ...config, resources: [migrant.guest] } as ServiceConfig;
     const leftFor = order.progressed?.target;
     const options = { begun, probe: true, cancel: order.cancel.signal, down: new Set<string>(), leftFor };
-    const { found: _, ...result } = await probeTree(trees, guest, options);
+    const { found: _found, active: _active, ...result } = await probeTree(trees, guest, options);
     const { state } = result;
     if (state !== 'running') await monitoring.end(service.id);
     // Without its guest, what that stood on is still in use here: only a stop ends it.
@@ -322,7 +326,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // What is not monitored would stay as it is told here.
     const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
     const options = { begun, probe, unseen, cancel: order.cancel.signal, down, leftFor };
-    const { found, ...result } = await probeTree(trees, config, options);
+    const { found, active, ...result } = await probeTree(trees, config, options);
     // A service that was removed from cluster.xml keeps `active`: it could not be stopped without it.
     const isGone = result.state === 'stopped' && service.phase !== 'awaited';
     service.active = isGone && configured(service.id) !== undefined ? undefined : config;
@@ -330,7 +334,13 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // resources.
     if (isGone && asStarted) journal.gone(service.id);
     for (const name of found) subtrees.found.add(name);
-    return result;
+    if (service.phase === 'stuck') return active ? { ...result, partlyRuns: true } : result;
+    // A unit that Picket did not start may have opened its files before the storage was mounted. It is reported as
+    // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to resolve.
+    const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;
+    return isForeign && runner.unitsOf(startOrder(config)).length > 0
+      ? { state: 'may-run', reason: 'it was started outside Picket' }
+      : result;
   }
 
   /** Remains of operations that nobody awaits, in words, after another attempt to end them; undefined without any. */

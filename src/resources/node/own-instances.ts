@@ -16,6 +16,7 @@ export function withoutOthersInstances(
     probeAsOrdered: async (id) => (isElsewhere(id) ? stopped : local.probeAsOrdered(id)),
     locate: async (id, target) => (isElsewhere(id) ? stopped : local.locate(id, target)),
     probe: async (id) => (isElsewhere(id) ? stopped : local.probe(id)),
+    findStrays: async (id) => (isElsewhere(id) ? [] : local.findStrays(id)),
     localState: (id) => (isElsewhere(id) ? 'stopped' : local.localState(id)),
   };
 }

@@ -31,18 +31,28 @@ export interface Work {
   readonly mark: string;
   readonly cancel: AbortSignal;
   readonly started: (process: ProcessId) => void;
+  /** See Operation.units. */
+  readonly units?: readonly string[];
 }
 
 /** What a look is for; see Operation. */
 export interface LookKind {
   readonly probe: boolean;
   readonly unseen?: boolean;
+  readonly passive?: boolean;
   readonly leftFor?: MigrationTarget | undefined;
 }
 
 export interface ResourceRunner {
   /** Whether this version has an agent for the type. */
   knows(resource: ResourceConfig): boolean;
+  /** False for a type that two nodes use at the same time during a migration. */
+  readonly isExclusive: (resource: ResourceConfig) => boolean;
+  readonly isGuest: (resource: ResourceConfig) => boolean;
+  /** The systemd units that run these resources. */
+  unitsOf(resources: readonly ResourceConfig[]): readonly string[];
+  /** Whether a monitor has reported "not running" for the resource since this daemon started. */
+  wasSeenStopped(service: string, resource: ResourceConfig): boolean;
   timing(service: string, resource: ResourceConfig): Promise<AgentTiming>;
   run(op: 'start' | 'stop', resource: ResourceConfig, work: Work): Promise<OperationResult>;
   /** Which resources no start has touched. */
@@ -99,6 +109,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
   /** Operations that were given up and still go on, by service. */
   const unended = new Map<string, Promise<unknown>>();
   const untouched = createUntouched();
+  const seenStopped = new Set<string>();
 
   function operation(
     service: string,
@@ -144,7 +155,8 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     const cancel = AbortSignal.any([work.cancel, giveUp.signal]);
     const plain = operation(work.service, resource, timeout, cancel);
     const commands = markedCommands(deps.ports.commands, work.mark, work.started);
-    const marked = { ...plain, ports: { ...plain.ports, commands }, started: work.started };
+    const { started, units = [] } = work;
+    const marked = { ...plain, ports: { ...plain.ports, commands }, started, units };
     const overdue = (): OperationResult => {
       remember(work.service, job);
       giveUp.abort('it takes too long');
@@ -190,6 +202,10 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       );
     },
     knows: (resource) => deps.registry.find(resource.type) !== undefined,
+    isExclusive: ({ type }) => deps.registry.find(type)?.share === undefined,
+    isGuest: ({ type }) => deps.registry.find(type)?.migration !== undefined,
+    unitsOf: (resources) => resources.flatMap((one) => deps.registry.find(one.type)?.unitOf?.(one) ?? []),
+    wasSeenStopped: (service, resource) => seenStopped.has(`${service} ${resource.id}`),
     timing,
     run: async (op, resource, work) => {
       const agent = deps.registry.find(resource.type);
@@ -249,16 +265,18 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     monitor: async (resource, look, cancel) => {
       const agent = deps.registry.find(resource.type);
       if (agent === undefined) return { status: 'unknown', reason: noAgent(resource), notInstalled: true };
-      const { service, timeout, probe, unseen = false, leftFor } = look;
+      const { service, timeout, probe, unseen = false, passive = false, leftFor } = look;
       const plain = operation(service, resource, timeout, cancel);
-      const asked = { ...plain, probe, unseen, ...(leftFor !== undefined && { leftFor }) };
+      const asked = { ...plain, probe, unseen, passive, ...(leftFor !== undefined && { leftFor }) };
       const overdue = (): MonitorResult =>
         unknown(`the agent did not come to an end within ${seconds(look.timeout)}`);
       try {
         const job = agent.monitor(asked, look.depth);
         const result = await within(clock, look.timeout + OVERDUE_MS, job, overdue);
+        if (result.status === 'not-running' || result.notInstalled)
+          seenStopped.add(`${service} ${resource.id}`);
         untouched.looked(look.service, resource.id, result);
-        if (result.needsReset === true) deps.needsReset?.(result.reason);
+        if (result.needsReset === true && !passive) deps.needsReset?.(result.reason);
         return result;
       } catch (error) {
         return unknown(wordsOf(error));

@@ -15,6 +15,8 @@ export interface ProbeOptions extends LookKind {
 }
 
 export interface TreeProbe extends ProbeResult {
+  /** With `may-run`: a resource that must not be on two nodes is known to be running. */
+  readonly active?: true;
   /** Independent resources that do not run as they should while the rest of the service does. */
   readonly found: readonly string[];
 }
@@ -55,7 +57,14 @@ export async function probeTree(
     ({ place, look }) => `${place.name} ${look.status}${look.reason && ` (${look.reason})`}`,
   );
   const migrating = looks.some(({ look }) => look.migrating);
-  return { state: 'may-run', reason: words.join(', '), found: [], ...(migrating && { migrating }) };
+  const active = looks.some((seen) => runs(seen) && deps.runner.isExclusive(seen.place.resource));
+  return {
+    state: 'may-run',
+    reason: words.join(', '),
+    found: [],
+    ...(migrating && { migrating }),
+    ...(active && { active }),
+  };
 }
 
 interface Seen {

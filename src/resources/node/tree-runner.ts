@@ -1,7 +1,7 @@
 /** Starts, stops and looks at the resources of one service in their order, on this node. */
 import type { MonitorResult, OperationResult } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { stopOrder } from '#src/config/order.ts';
+import { startOrder, stopOrder } from '#src/config/order.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { LocalEvent, TreeResult } from './local-types.ts';
@@ -11,6 +11,8 @@ export interface TreeDeps {
   readonly clock: Clock;
   readonly runner: ResourceRunner;
   readonly reported: (event: LocalEvent) => void;
+  /** Whether another service that may run on this node has the same resource. */
+  readonly isUsedByOthers?: (service: string, resource: ResourceConfig) => boolean;
 }
 
 /**
@@ -25,10 +27,11 @@ export async function startTree(
   leave?: (root: Place, reason: string) => Promise<void>,
 ): Promise<TreeResult> {
   const left = new Set<string>();
+  const units = deps.runner.unitsOf(startOrder(service));
   for (const { resource, roots } of placesOf(service)) {
     if (work.cancel.aborted) return interrupted();
     if (roots.some(({ name }) => left.has(name))) continue;
-    const result = await runReported(deps, 'start', resource, work);
+    const result = await runReported(deps, 'start', resource, { ...work, units });
     if (work.cancel.aborted) return interrupted();
     if (result.ok) continue;
     const root = roots.find((around) => around.resource.independent === 'non-critical');
@@ -45,13 +48,55 @@ export async function startAll(
   resources: readonly ResourceConfig[],
   work: Work,
 ): Promise<TreeResult> {
+  const cleared = await stopStrays(deps, resources, work);
+  if (!cleared.ok) return cleared;
+  const units = deps.runner.unitsOf(resources);
   for (const resource of resources) {
     if (work.cancel.aborted) return interrupted();
-    const result = await runReported(deps, 'start', resource, work);
+    const result = await runReported(deps, 'start', resource, { ...work, units });
     if (work.cancel.aborted) return interrupted();
     if (!result.ok) return failed(resource, 'start', result.reason);
   }
   return { ok: true };
+}
+
+/**
+ * Stops those of the resources (in start order) that may be active already. Their start would succeed without doing
+ * anything, and they would keep the files that they opened before the storage was mounted. A guest that needs nothing
+ * but shared disks is left alone: it may have been migrated here, and it is adopted.
+ */
+export async function stopStrays(
+  deps: TreeDeps,
+  resources: readonly ResourceConfig[],
+  work: Work,
+): Promise<TreeResult> {
+  const exclusive = resources.filter(deps.runner.isExclusive);
+  if (exclusive.every(deps.runner.isGuest)) return { ok: true };
+  const found = await Promise.all(
+    exclusive.map(async (resource) => {
+      const { status, notInstalled } = await probePassively(deps, work.service, resource, work.cancel);
+      // An error is no evidence if it comes from an agent that has never reported "not running".
+      const isClear = status === 'running' || status === 'degraded';
+      const isMeaningful = isClear || deps.runner.wasSeenStopped(work.service, resource);
+      const isAbsent = status === 'not-running' || notInstalled === true || !isMeaningful;
+      return isAbsent || deps.isUsedByOthers?.(work.service, resource) === true ? [] : [resource];
+    }),
+  );
+  if (work.cancel.aborted) return interrupted();
+  const result = await stopAll(deps, found.flat().toReversed(), work);
+  return result.ok
+    ? result
+    : { ...result, reason: `it may already be active on this node, and the ${result.reason}` };
+}
+
+/** See Operation.passive. Never rejects. */
+export function probePassively(
+  deps: TreeDeps,
+  service: string,
+  resource: ResourceConfig,
+  cancel: AbortSignal,
+): Promise<MonitorResult> {
+  return lookAt(deps, service, resource, cancel, { probe: true, passive: true });
 }
 
 /**
@@ -108,11 +153,15 @@ export async function lookAt(
   service: string,
   resource: ResourceConfig,
   cancel: AbortSignal,
-  { probe, unseen = false, leftFor }: LookKind,
+  { probe, unseen = false, passive = false, leftFor }: LookKind,
 ): Promise<MonitorResult> {
   const { monitors } = await deps.runner.timing(service, resource);
   const timeout = monitors.find(({ depth }) => depth === 0)?.timeout ?? 20_000;
-  return deps.runner.monitor(resource, { service, depth: 0, timeout, probe, unseen, leftFor }, cancel);
+  return deps.runner.monitor(
+    resource,
+    { service, depth: 0, timeout, probe, unseen, passive, leftFor },
+    cancel,
+  );
 }
 
 async function runReported(

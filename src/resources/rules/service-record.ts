@@ -41,6 +41,12 @@ export function mayRunOn({ owner, migration }: ServiceEntry): readonly number[] 
 
 const NOWHERE: readonly number[] = [];
 
+/** Whether the service must not run on the node, and no start, stop or migration is in progress that may change that. */
+export function isSettledWithout(entry: ServiceEntry, node: number): boolean {
+  if (entry.state === 'error' || mayRunOn(entry).includes(node)) return false;
+  return entry.owner === 0 || entry.state === 'started' || entry.state === 'failed';
+}
+
 /** True when the coordinator is to find a node for the service (`start` would be accepted). */
 export function wantsStart(entry: ServiceEntry): boolean {
   return (

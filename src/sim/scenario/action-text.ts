@@ -144,6 +144,16 @@ const FORMS: { readonly [Kind in Action['kind']]: Form<Kind> } = {
     kind: 'by-hand',
     pieces: [word('by-hand'), field('service', service), word('to'), field('target', node)],
   },
+  'manual-start': {
+    kind: 'manual-start',
+    pieces: [
+      word('manual-start'),
+      field('service', service),
+      word('on'),
+      field('node', node),
+      optional(word('resource'), field('resource', resource)),
+    ],
+  },
   behave: {
     kind: 'behave',
     pieces: [

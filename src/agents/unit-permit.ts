@@ -1,0 +1,62 @@
+/**
+ * A permit is a file in the run directory without which systemd refuses to start a managed unit (unit-guard.ts). It
+ * exists from Picket's start of the unit until Picket's stop, so `Restart=` and `systemctl restart` work on the owner.
+ */
+import { HostError } from '#src/host/ports.ts';
+import type { MonitorResult, Operation } from './agent.ts';
+
+export interface PermitStore {
+  readonly runFolder: string;
+  readonly ports: Pick<Operation['ports'], 'files'>;
+}
+
+export function isUnitName(unit: string): boolean {
+  return /^[A-Za-z0-9@:_.\\-]+$/.test(unit);
+}
+
+/** systemd shows this path as the failed assertion, so the name has to explain the refusal. */
+function permitDirectory(runFolder: string): string {
+  return `${runFolder}/start-allowed-here`;
+}
+
+export function permitPath(runFolder: string, unit: string): string {
+  return `${permitDirectory(runFolder)}/${unit}`;
+}
+
+export async function grantPermit({ runFolder, ports: { files } }: PermitStore, unit: string): Promise<void> {
+  if (!isUnitName(unit) || (await files.stat(permitPath(runFolder, unit))) !== undefined) return;
+  await files.makeFolder(permitDirectory(runFolder), 0o755);
+  await files.writeDurably(permitPath(runFolder, unit), new Uint8Array(), 0o644);
+}
+
+export async function revokePermit(
+  { runFolder, ports: { files } }: PermitStore,
+  unit: string,
+): Promise<void> {
+  if (isUnitName(unit)) await files.remove(permitPath(runFolder, unit));
+}
+
+/** Permits the unit and the units that start together with it, because it may pull them in as dependencies. */
+export async function permitStart(operation: Operation, unit: string): Promise<void> {
+  for (const name of new Set([unit, ...(operation.units ?? [])])) await grantPermit(operation, name);
+}
+
+/**
+ * A unit that an earlier version of Picket started has no permit yet. A unit that a probe finds stopped must lose its
+ * permit, because the service may be started on another node next.
+ */
+export async function updatePermit(
+  operation: Operation,
+  unit: string,
+  { status }: MonitorResult,
+): Promise<void> {
+  const { probe = false, unseen = false, passive = false } = operation;
+  if (passive) return;
+  try {
+    if (status === 'running' && (!probe || unseen)) await grantPermit(operation, unit);
+    if (status === 'not-running' && probe) await revokePermit(operation, unit);
+  } catch (error) {
+    if (!(error instanceof HostError)) throw error;
+    operation.log.warn({ unit, error: error.message }, 'cannot update the start permit of the unit');
+  }
+}

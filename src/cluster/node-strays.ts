@@ -1,0 +1,84 @@
+/** Keeps services from running on this node without Picket: systemd refuses manual starts, and a watch finds the rest. */
+import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
+import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
+import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { canMoveExternally } from '#src/resources/migratable.ts';
+
+export interface NodeStrays extends StrayWatch {
+  /** Call this when the ledger or the configuration has changed. */
+  follow(): void;
+}
+
+export function createNodeStrays(
+  { self, agents, ports, guardUnits }: NodeDeps,
+  local: StrayWatchDeps['local'],
+  configManager: Pick<ConfigManager, 'managed' | 'heldBack'>,
+  membership: Pick<Membership, 'agreement'>,
+  rpc: Pick<ClusterRpc, 'tell'>,
+): NodeStrays {
+  const services = (): readonly ServiceConfig[] => configManager.managed.services;
+  const watch = createStrayWatch({
+    services,
+    local,
+    agreement: () => membership.agreement,
+    isHeldBack: (service) => configManager.heldBack(service) !== undefined,
+    tell: (report) => rpc.tell(report),
+    self: self.id,
+    canMoveExternally: (service) => canMoveExternally(service, agents),
+    clock: ports.clock,
+  });
+  let started = false;
+
+  function follow(): void {
+    if (started) guardUnits?.(managedUnits(services(), agents, membership.agreement.ledger, self.id));
+  }
+
+  return {
+    ...watch,
+    follow,
+    // This runs after the initial probes, which give a permit to the units that an earlier version has started.
+    start() {
+      started = true;
+      watch.start();
+      follow();
+    },
+  };
+}
+
+/** Several services may share a unit. The most permissive access applies. */
+const PRECEDENCE: readonly (UnitAccess | undefined)[] = [undefined, 'none', 'owner', 'operator'];
+
+function managedUnits(
+  services: readonly ServiceConfig[],
+  agents: AgentRegistry,
+  ledger: Ledger,
+  self: NodeId,
+): ManagedUnits {
+  const units = new Map<string, UnitAccess>();
+  for (const service of services) {
+    // A service with an instance on every node cannot run twice.
+    if (service.instanceOf !== undefined) continue;
+    for (const resource of startOrder(service)) {
+      const unit = agents.find(resource.type)?.unitOf?.(resource);
+      if (unit === undefined) continue;
+      const access = accessTo(service.id, ledger, self);
+      if (PRECEDENCE.indexOf(access) > PRECEDENCE.indexOf(units.get(unit))) units.set(unit, access);
+    }
+  }
+  return units;
+}
+
+function accessTo(service: string, ledger: Ledger, self: NodeId): UnitAccess {
+  const owner = serviceEntry(ledger, service)?.owner ?? 0;
+  if (owner !== 0 && owner !== self) return 'none';
+  if (isUnmanaged(ledger, service)) return 'operator';
+  return owner === self ? 'owner' : 'none';
+}

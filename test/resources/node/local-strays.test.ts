@@ -1,0 +1,129 @@
+/** Resources that were started without Picket: how they are found, and what a start does about them. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { createOcfAgent } from '#src/agents/ocf.ts';
+import { createRegistry } from '#src/agents/registry.ts';
+import { createScriptAgent } from '#src/agents/script.ts';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import type { LocalServices } from '#src/resources/node/local-types.ts';
+import { until } from '#test/host/until.ts';
+import { service } from '#test/resources/service-samples.ts';
+import { every, type LocalBed, makeLocalBed, reasonOf, web } from './local-bed.ts';
+
+const WEB = 'service:web';
+let bed: LocalBed;
+beforeEach(() => {
+  bed = makeLocalBed();
+});
+afterEach(() => bed.clearAll());
+
+/** An init script that logs its starts and stops. `first` is shell code that runs before the action. */
+function script(name: string, first = ''): ResourceConfig {
+  const file = bed.path(name);
+  const text = `#!/bin/sh
+${first}
+case $1 in
+  start) echo +${name} >>${bed.path('order')}; touch ${file}.up ;;
+  stop) echo -${name} >>${bed.path('order')}; rm -f ${file}.up ;;
+  status) [ -e ${file}.up ] || exit 3 ;;
+esac
+`;
+  writeFileSync(file, text, { mode: 0o755 });
+  return { ...RESOURCE_DEFAULTS, type: 'script', name, id: `script:${name}`, attributes: { file } };
+}
+
+function startManually(name: string): void {
+  writeFileSync(bed.path(`${name}.up`), '');
+}
+
+async function daemon(...services: readonly ServiceConfig[]): Promise<LocalServices> {
+  const local = bed.daemon(services, { registry: createRegistry([createScriptAgent(), createOcfAgent()]) });
+  for (const { id } of services) await local.probe(id);
+  return local;
+}
+
+describe('a start', () => {
+  it('first stops a script that is already active', async () => {
+    const local = await daemon(web(script('disk'), script('server')));
+    startManually('server');
+    expect(await local.start(WEB)).toEqual({ ok: true });
+    expect(bed.lines('order')).toEqual(['-server', '+disk', '+server']);
+  });
+
+  it('first stops an OCF resource that is already active', async () => {
+    const attributes = { agent: 'Dummy', state: bed.path('dummy.up') };
+    const dummy = { ...RESOURCE_DEFAULTS, type: 'ocf', name: 'dummy', id: 'ocf:dummy', attributes };
+    const local = await daemon(
+      web(script('disk', `[ $1 != start ] || [ ! -e ${attributes.state} ] || exit 1`), dummy),
+    );
+    startManually('dummy');
+    expect(await local.start(WEB)).toEqual({ ok: true });
+  });
+
+  it('starts nothing if an active resource cannot be stopped', async () => {
+    const local = await daemon(web(script('disk'), script('server', '[ $1 != stop ] || exit 1')));
+    startManually('server');
+    expect(reasonOf(await local.start(WEB))).toContain('stop of script:server failed');
+    expect(bed.lines('order')).toEqual([]);
+    await local.stop(WEB);
+    expect(await local.probe(WEB)).toMatchObject({ state: 'may-run', partlyRuns: true });
+  });
+
+  it('stops nothing when it is repeated', async () => {
+    const local = await daemon(web(script('server')));
+    await local.start(WEB);
+    await local.start(WEB);
+    expect(bed.lines('order')).not.toContain('-server');
+  });
+
+  it('of resources that a new configuration adds first stops those that are already active', async () => {
+    const address = script('address');
+    const local = await daemon(web(address));
+    await local.start(WEB);
+    startManually('server');
+    local.reconfigure([web(address, script('disk'), script('server'))]);
+    expect(await local.change(WEB, 'start-changed')).toEqual({ ok: true });
+    expect(bed.lines('order')).toEqual(['+address', '-server', '+disk', '+server']);
+  });
+});
+
+describe('the probe of a service that does not run here', () => {
+  it('finds an active resource and changes nothing', async () => {
+    const local = await daemon(web(script('disk'), script('server')));
+    expect(await local.findStrays(WEB)).toEqual([]);
+    startManually('server');
+    expect(await local.findStrays(WEB)).toEqual(['script:server']);
+    expect(bed.lines('order')).toEqual([]);
+  });
+
+  it('ignores a script whose status always succeeds, and one that is never monitored', async () => {
+    const unmonitored = { ...script('quiet'), actions: every(0) };
+    const local = await daemon(web(script('always', '[ $1 != status ] || exit 0'), unmonitored));
+    await local.stop(WEB);
+    startManually('quiet');
+    expect(await local.findStrays(WEB)).toEqual([]);
+  });
+
+  it('leaves a resource alone that another service on this node uses', async () => {
+    const shared = script('shared');
+    const local = await daemon(
+      web(shared),
+      service({ id: 'service:mail', name: 'mail', resources: [shared] }),
+    );
+    await local.start('service:mail');
+    expect(await local.findStrays(WEB)).toEqual([]);
+    await local.start(WEB);
+    expect(bed.lines('order')).not.toContain('-shared');
+  });
+
+  it('does not delay a start, and does not report what that start has started', async () => {
+    const hangs = `if [ $1 = status ] && rmdir ${bed.path('hang')} 2>/dev/null; then exec sleep 1000; fi`;
+    const local = await daemon(web(script('disk', hangs), script('server')));
+    mkdirSync(bed.path('hang'));
+    const found = local.findStrays(WEB);
+    await until('the probe to hang', () => !existsSync(bed.path('hang')));
+    expect(await local.start(WEB)).toEqual({ ok: true });
+    expect(await found).toEqual([]);
+  });
+});

@@ -1,0 +1,47 @@
+/** Sabotages of the measures against copies that were started without Picket. */
+import type { Sabotage } from './sabotage.ts';
+
+export const STRAYS: readonly Sabotage[] = [
+  {
+    name: 'passive-node-not-probed',
+    what: 'A node does not report a service that is active on it although another node owns the service.',
+    rules: ['S1'],
+    patches: [
+      {
+        file: 'cluster/services/stray-watch.ts',
+        find: 'if (resources.length === 0 || epoch === undefined) return;',
+        replace: 'if (resources.length >= 0 || epoch === undefined) return;',
+      },
+    ],
+    seeds: 1,
+    scenario: 'manual-start-is-a-second-copy',
+  },
+  {
+    name: 'unstoppable-copy-hidden',
+    what: 'The stop of a second copy is retried forever while the service is shown as started.',
+    rules: ['S1'],
+    patches: [
+      {
+        file: 'cluster/services/order-runner.ts',
+        find: '(isRunning || isUnstoppable)',
+        replace: 'isRunning',
+      },
+    ],
+    seeds: 1,
+    scenario: 'manual-start-that-cannot-be-stopped',
+  },
+  {
+    name: 'start-despite-a-stray',
+    what: 'A service is started on a node where one of its resources is already active.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'resources/node/tree-runner.ts',
+        find: 'if (exclusive.every(deps.runner.isGuest)) return { ok: true };',
+        replace: 'if (exclusive.length >= 0) return { ok: true };',
+      },
+    ],
+    seeds: 1,
+    scenario: 'manual-start-just-before-a-move',
+  },
+];
