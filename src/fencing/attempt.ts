@@ -41,6 +41,8 @@ const FIRST_PAUSE: Millis = 125;
 const SECOND_LOOK_WITHOUT_SHOT: Millis = 1_000;
 /** Longest status reading after a failed shot: the next method must not wait long for a device that is not there. */
 const DOUBT_TIMEOUT: Millis = 10_000;
+/** How long packets that the target sent before it lost power may still arrive. */
+export const IN_FLIGHT: Millis = 5_000;
 const ON_TRIES = 2;
 const DOUBTED = 'it reported off while the node was alive, so it is not trusted until it reports on';
 /** Failures after which the device was told nothing, and a reading would fail in the same way. */
@@ -109,7 +111,8 @@ export async function verify(
   let agentMs = 0;
   // No device can read the power: the success of their agents is the only evidence.
   let offs = provable.length === 0 ? 2 : Number(readOff);
-  const deadline = ports.clock.now() + pollingTime(devicesOf(plan));
+  let hasResponded = false;
+  let deadline = ports.clock.now() + pollingTime(devicesOf(plan));
   const isOver = (): boolean => ports.clock.now() >= deadline || cancel.aborted;
   for (let wait = FIRST_PAUSE; ; wait = Math.min(BETWEEN_READINGS, 2 * wait)) {
     while (offs < 2) {
@@ -129,7 +132,10 @@ export async function verify(
       const verified = provable.length > 0;
       if (sign === undefined)
         return { kind: 'proven', evidence: evidence(plan), verified, alreadyOff: false, agentMs, checkMs };
-      if (isOver()) return cancel.aborted ? failed('', 'called off') : rejected(ports, plan, sign);
+      // A last packet that arrives near the deadline must not discredit a device that was merely slow.
+      if (!hasResponded) deadline = Math.max(deadline, ports.clock.now() + IN_FLIGHT);
+      hasResponded = true;
+      if (isOver()) return cancel.aborted ? failed('', 'canceled') : rejected(ports, plan, sign);
     }
     offs = 0;
     await pause(ports.clock, wait, cancel);

@@ -2,7 +2,7 @@
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { type Look, look, powerOn, rejected, shoot, verify } from '#src/fencing/attempt.ts';
+import { IN_FLIGHT, type Look, look, powerOn, rejected, shoot, verify } from '#src/fencing/attempt.ts';
 import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
@@ -146,6 +146,8 @@ async function askForHelp(
   const method = methods.find(({ name }) => name === answer.confirmation.method);
   const planned = method === undefined ? undefined : await plan(method);
   if (planned?.kind !== 'plan') return answer;
+  if ((await signOfLife(attempt, planned.off, cancel)) === undefined) return answer;
+  await pause(attempt.clock, IN_FLIGHT, cancel);
   const sign = await signOfLife(attempt, planned.off, cancel);
   return sign === undefined || cancel.aborted ? answer : rejected(attempt, planned, sign);
 }

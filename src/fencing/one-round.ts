@@ -21,7 +21,7 @@ export type RoundResult =
   | ({ readonly kind: 'proven' } & Confirmation)
   | { readonly kind: 'failed'; readonly device: string; readonly reason: string };
 
-/** Calls that may take their whole timeout: a reading, the shot, the last reading while it may land, and one that confirms it. */
+/** Calls that may take their whole timeout: a reading, the command, the last poll, and the reading that confirms it. */
 const CALLS_PER_DEVICE = 4;
 
 /** Longest time that `fenceOnce` can take, not counting agents that have to be killed. */

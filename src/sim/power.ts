@@ -100,14 +100,22 @@ export interface PowerParts {
   readonly witness: PowerWitness;
 }
 
+/** Identifies the device line of a call. All devices of a node share one mode, but a daemon cannot know that. */
+function deviceOf({ command }: Run): string {
+  return (command.input ?? '').replace(/^action=.*$/m, '');
+}
+
 export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts): PowerWorld {
   const modes = new Map<number, DeviceMode>();
   const delays = new Map<number, Millis>();
   const blocked = new Set<string>();
   const switching = new Set<number>();
   const shots: string[] = [];
-  /** For each BMC that restarts: when it answers again, and the daemons that have found it silent. */
-  const restarts = new Map<number, { readonly backAt: Millis; readonly seenBy: Set<object | undefined> }>();
+  /** For each BMC that restarts: when it answers again, and the devices that each daemon has found silent. */
+  const restarts = new Map<
+    number,
+    { readonly backAt: Millis; readonly seenBy: Map<unknown, readonly string[]> }
+  >();
   /** When a device last acknowledged a power-off command, by sender and target. */
   const commandedAt = new Map<string, Millis>();
   const daemonOf = (node: number): object | undefined => hosts().find(({ id }) => id === node)?.daemon;
@@ -161,7 +169,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     if (isRestarting || isSilent(by, target)) {
       const daemon = daemonOf(by);
       run.after(SILENCE_MS, () => {
-        if (isRestarting && !wasCommanded(by, target.id)) restart.seenBy.add(daemon);
+        if (isRestarting && !wasCommanded(by, target.id))
+          restart.seenBy.set(daemon, [...(restart.seenBy.get(daemon) ?? []), deviceOf(run)]);
         run.exit(1, '', 'Connection timed out\n');
       });
       return;
@@ -177,7 +186,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       answer(run, target);
       return;
     }
-    if (looks && restarts.get(target.id)?.seenBy.has(daemonOf(by)) !== true)
+    if (looks && restarts.get(target.id)?.seenBy.get(daemonOf(by))?.includes(deviceOf(run)) !== true)
       witness.readFalseOff(by, target.id, wasCommanded(by, target.id));
     run.exit(looks ? 2 : 0, looks ? 'Status: OFF\n' : '');
   }
@@ -214,7 +223,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       const before = mode(node);
       modes.set(node, next);
       delays.set(node, late);
-      if (next === 'restarts') restarts.set(node, { backAt: timeline.now + late, seenBy: new Set() });
+      if (next === 'restarts') restarts.set(node, { backAt: timeline.now + late, seenBy: new Map() });
       else restarts.delete(node);
       if (next === 'lies' || next === 'restarts') witness.lies(node);
       return before !== next;

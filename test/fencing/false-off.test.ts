@@ -22,8 +22,8 @@ function planOf(one: FenceDevice, actions: readonly string[] | undefined): Metho
   return plan.kind === 'plan' ? plan : expect.fail(plan.reason);
 }
 
-/** A device that always reports "off", and a host that responds until `aliveUntil`. */
-function setUp(aliveUntil = 0) {
+/** A host that responds until `aliveUntil`, and a device that reports "off" from `onUntil` on. */
+function setUp(aliveUntil = 0, onUntil = 0) {
   const { timeline, life } = testDisk();
   const clock = createClock(timeline, 0, life);
   const began = clock.now();
@@ -36,7 +36,7 @@ function setUp(aliveUntil = 0) {
     async call(_, action) {
       if (action !== 'status') return { kind: 'ok', text: '', readOff: true, ms: 0 };
       readAt.push(Math.round(clock.now() - began));
-      return { kind: 'power', on: false, ms: 0 };
+      return { kind: 'power', on: clock.now() - began < onUntil, ms: 0 };
     },
     liveness: {
       check: async () => (clock.now() - began < aliveUntil ? 'it answers ping' : undefined),
@@ -83,6 +83,12 @@ describe('a host that responds after the reading', () => {
     const { fence, contradicted, readAt } = setUp(4_000);
     expect(await fence(planOf(BMC, POWER))).toMatchObject({ kind: 'proven' });
     expect(readAt.at(-2)).toBeGreaterThanOrEqual(4_000);
+    expect(contradicted).toEqual([]);
+  });
+
+  test('does not discredit a slow device with its last packets', async () => {
+    const { fence, contradicted } = setUp(22_000, 20_000);
+    expect(await fence(planOf(BMC, POWER))).toMatchObject({ kind: 'proven' });
     expect(contradicted).toEqual([]);
   });
 
