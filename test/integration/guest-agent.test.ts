@@ -109,7 +109,7 @@ describe('start and stop', () => {
   });
 
   it.skipIf(missing)(
-    'a guest that was paused by hand is shown, goes on by a start, and is no hindrance to a stop',
+    'a guest that was paused by hand is reported, is booted again by a start, and does not block a stop',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
@@ -123,7 +123,7 @@ describe('start and stop', () => {
       await guest.ticks();
       await bed.hosts.virsh(NODE, 'suspend', guest.name);
       expect(await stop()).toEqual({ ok: true });
-      expect([await state(), await said(guest, 'UP')]).toEqual(['shut off (destroyed)', 1]);
+      expect([await state(), await said(guest, 'UP')]).toEqual(['shut off (destroyed)', 2]);
     },
   );
 

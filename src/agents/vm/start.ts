@@ -67,10 +67,8 @@ async function cleared(guest: Guest, sight: Sight): Promise<Sight | string> {
       await guest.wait(LOOK_PAUSE_MS);
     } else if (kind === 'busy') {
       await endJob(guest);
-    } else if (now.domain.reason === 'user' && kind === 'suspended') {
-      const answer = await guest.call(['resume', guest.name]);
-      if (answer.kind !== 'done') return `the guest is paused, and can not go on: ${answer.words}`;
     } else {
+      // A paused guest is never resumed here: the disks may have been written on another node since it was paused.
       log.warn({ state: words }, 'ending what is left of the guest before it is started');
       const answer = await guest.call(['destroy', guest.name], 30_000);
       if (answer.kind === 'silent') return `the guest is ${words}; ${answer.words}`;
