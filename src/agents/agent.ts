@@ -257,6 +257,8 @@ export interface MonitorResult {
   readonly needsReset?: true;
   /** With `unknown`: a migration of it may be under way, and can't be cancelled. Whoever has to know asks again. */
   readonly migrating?: true;
+  /** With `unknown`: a process of the resource exists on this host, although its state cannot be determined. */
+  readonly alive?: true;
   /** With `not-running`: the resource left this host by a migration. */
   readonly migrated?: true;
   /** With `not-running`: proof that the resource has not run here since the target of its migration received it. */

@@ -10,7 +10,6 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { canMoveExternally } from '#src/resources/migratable.ts';
 
 export interface NodeStrays extends StrayWatch {
   /** Call this when the ledger or the configuration has changed. */
@@ -32,7 +31,6 @@ export function createNodeStrays(
     isHeldBack: (service) => configManager.heldBack(service) !== undefined,
     tell: (report) => rpc.tell(report),
     self: self.id,
-    canMoveExternally: (service) => canMoveExternally(service, agents),
     clock: ports.clock,
   });
   let started = false;

@@ -9,8 +9,6 @@ test('the second copy is paused, and the advice in status resolves the conflict'
   const state = async (node: string) => (await hosts.libvirt.virsh(node, 'domstate', 'g1')).stdout.trim();
   await hosts.guest('g1').define('n2');
   expect((await hosts.libvirt.virsh('n2', 'start', 'g1')).code).toBe(0);
-  // A new daemon probes immediately.
-  await hosts.picket('n2', 'restart-daemon');
   await hosts.says('n1', /Picket paused the copy on n2/, 60_000);
   expect([await state('n1'), await state('n2')]).toEqual(['running', 'paused']);
 

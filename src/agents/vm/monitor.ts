@@ -122,7 +122,7 @@ async function doubted(guest: Guest, result: MonitorResult): Promise<MonitorResu
   if (result.status === 'running') return (await askXen(guest)) ?? result;
   if (result.status !== 'not-running') return result;
   const stray = await strayGuest(guest);
-  return stray === undefined ? result : { status: 'unknown', reason: stray };
+  return stray === undefined ? result : { status: 'unknown', reason: stray, alive: true };
 }
 
 /** A migration that broke off may leave a guest at its source that will never go on, while libvirt calls it running. */
@@ -134,10 +134,11 @@ async function askXen(guest: Guest): Promise<MonitorResult | undefined> {
 /** A libvirt that restarts or hangs leaves its guests running: no reason to touch them, as long as they live. */
 async function withoutLibvirt(guest: Guest, words: string): Promise<MonitorResult> {
   const { operation, name, uri, driver } = guest;
-  if (driver.ownsGuests && operation.probe !== true) {
+  if (driver.ownsGuests) {
     const domain = await xenDomain(operation.ports.commands, name);
-    if (domain === 'runs' || domain === 'paused')
-      return { status: 'degraded', reason: `${words}; Xen has the guest` };
+    const alive = domain === 'runs' || domain === 'paused';
+    if (operation.probe === true) return { status: 'unknown', reason: words, ...(alive && { alive }) };
+    if (alive) return { status: 'degraded', reason: `${words}; Xen has the guest` };
     // A host that is too busy to answer is no reason to stop its guests: a dead one is found when it answers again.
     if (domain === undefined) return { status: 'degraded', reason: `${words}, nor does Xen (xl list)` };
   }
@@ -146,7 +147,7 @@ async function withoutLibvirt(guest: Guest, words: string): Promise<MonitorResul
   switch (trace.kind) {
     case 'lives':
       // Nobody can tell what the guest does: for a probe that is too little to call it running.
-      if (operation.probe === true) return { status: 'unknown', reason: words };
+      if (operation.probe === true) return { status: 'unknown', reason: words, alive: true };
       return { status: 'degraded', reason: `${words}; the QEMU of the guest lives (pid ${trace.pid})` };
     case 'gone':
       return { status: 'not-running', reason: `${words}; no QEMU of the guest and no libvirt runs here` };

@@ -219,6 +219,27 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     if (deps.members.has(left)) runner.leftOn({ service: service.id, node: left }, stored);
   }
 
+  async function strayFound(service: string, node: NodeId, resources: string): Promise<void> {
+    const entry = index().entry(service);
+    if (entry === undefined || entry.frozen || deps.maintenance() || !deps.members.has(node)) return;
+    if (!isSettledWithout(entry, node) || runner.mayRunOn(service, node)) return;
+    if (entry.state === 'started' && is(service, deps.canMoveExternally)) {
+      // A guest that was migrated without Picket is not a second copy. The recovery on its former owner adopts it.
+      const there = await deps.perform(entry.owner, service, 'probe');
+      const now = index().entry(service);
+      if (stopped || now?.state !== 'started' || now.since !== entry.since) return;
+      if (there.kind === 'done' && there.state !== 'running') {
+        apply(service, { type: 'resource-failed', node: entry.owner, reason: there.reason || 'not running' });
+        return evaluate();
+      }
+    }
+    deps.log.warn(
+      { service, node: nodeName(node), resources },
+      'the service is active on a node that does not own it',
+    );
+    runner.doubt({ service, node });
+  }
+
   /** Failback delays and pauses between tries end by time alone. */
   function armTimer(): void {
     timer();
@@ -279,16 +300,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     },
     inDoubt: (id) => runner.doubtAbout(id) !== undefined,
     doubt: (service, node) => runner.doubt({ service, node }),
-    strayFound(service, node, resources) {
-      const entry = index().entry(service);
-      if (entry === undefined || entry.frozen || deps.maintenance() || !deps.members.has(node)) return;
-      if (!isSettledWithout(entry, node) || runner.mayRunOn(service, node)) return;
-      deps.log.warn(
-        { service, node: nodeName(node), resources },
-        'the service is active on a node that does not own it',
-      );
-      runner.doubt({ service, node });
-    },
+    strayFound: (service, node, resources) => void strayFound(service, node, resources),
     evaluate: () => evaluate(),
     stopWaits: runner.waits,
     isChanging: (id) => deps.isChanging(id),

@@ -13,10 +13,12 @@ export interface ExternalMovesDeps {
 }
 
 /**
- * How long a member may be unable to tell. Nothing says that the guest runs there, so a libvirt that hangs on one node
- * keeps no guest of the others down for longer.
+ * How long a member is asked again if it cannot determine the guest's state, so that a libvirt that hangs on one node does
+ * not keep the guests of the others down.
  */
 const PATIENCE_MS: Millis = 10_000;
+/** Limit for an answer. It exceeds the time that a probe waits for libvirt before it looks for the guest's process. */
+const ANSWER_MS: Millis = 60_000;
 const LOOK_AGAIN_MS: Millis = 500;
 
 /** Finds another member that runs the service; undefined when none does, or `current` is over. Never rejects. */
@@ -29,19 +31,24 @@ export async function findMovedExternally(
   const { promise, resolve } = Promise.withResolvers<NodeId | undefined>();
   const over = new AbortController();
 
+  const end = clock.now() + PATIENCE_MS;
+
   async function lookOn(member: NodeId): Promise<void> {
     while (!over.signal.aborted && current()) {
       const look = await perform(member, service, 'probe');
       const state = look.kind === 'done' ? look.state : 'may-run';
+      const isLast = state !== 'may-run' || clock.now() >= end;
       if (state === 'running') resolve(member);
-      if (state !== 'may-run') return;
+      // The guest's process exists there, although its libvirt does not answer.
+      if (isLast && look.kind === 'done' && look.active) resolve(member);
+      if (isLast) return;
       await pause(clock, LOOK_AGAIN_MS, over.signal);
     }
   }
 
   const others = [...members].filter((member) => member !== node);
   void Promise.all(others.map(lookOn)).then(() => resolve(undefined));
-  void pause(clock, PATIENCE_MS, over.signal).then(() => resolve(undefined));
+  void pause(clock, ANSWER_MS, over.signal).then(() => resolve(undefined));
   const found = await promise;
   over.abort();
   return found;

@@ -20,7 +20,6 @@ export interface StrayWatchDeps {
   readonly local: Pick<LocalServices, 'findStrays'>;
   /** Whether a configuration change is about to move a resource from another service to this one. */
   readonly isHeldBack: (service: string) => boolean;
-  readonly canMoveExternally: (service: ServiceConfig) => boolean;
   readonly tell: Tell;
   readonly clock: Clock;
 }
@@ -35,8 +34,6 @@ export interface StrayWatch {
 const ROUND_MS: Millis = 30_000;
 /** With many services a round takes longer instead of creating more load. */
 const SHORTEST_PAUSE_MS: Millis = 500;
-/** A guest that was migrated without Picket is no second copy. Its former owner needs time to report that it has left. */
-const MOVED_GUEST_MS: Millis = 15_000;
 const MAX_PARALLEL = 4;
 
 /** The report uses a key in place of the service id, so that a coordinator of an earlier version ignores it. */
@@ -64,11 +61,7 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
   }
 
   async function check(service: ServiceConfig): Promise<void> {
-    let resources = await find(service.id);
-    if (resources.length > 0 && deps.canMoveExternally(service)) {
-      await pause(clock, MOVED_GUEST_MS, stopped.signal);
-      resources = await find(service.id);
-    }
+    const resources = await find(service.id);
     const epoch = deps.agreement().activeView?.epoch;
     if (resources.length === 0 || epoch === undefined) return;
     const reason = resources.join(', ');

@@ -57,7 +57,9 @@ export async function probeTree(
     ({ place, look }) => `${place.name} ${look.status}${look.reason && ` (${look.reason})`}`,
   );
   const migrating = looks.some(({ look }) => look.migrating);
-  const active = looks.some((seen) => runs(seen) && deps.runner.isExclusive(seen.place.resource));
+  const active = looks.some(
+    (seen) => (runs(seen) || seen.look.alive) && deps.runner.isExclusive(seen.place.resource),
+  );
   return {
     state: 'may-run',
     reason: words.join(', '),

@@ -233,6 +233,7 @@ g                                            3   128     1     ${state}       4.
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'unknown',
       reason,
+      alive: true,
     });
     expect(await during(agent.start(operation))).toEqual({ ok: false, timedOut: false, reason });
   });
