@@ -21,6 +21,7 @@ const GUESTS = guestsXml(
   'name="web0" migrate_unsafe="1"',
   'name="filed" path="/run/definitions"',
   'name="win" shutdown_timeout="1s"',
+  'name="vault"',
 );
 /** Each host has its own logs and certificate authority of swtpm. */
 const OWN_SWTPM =
@@ -163,5 +164,34 @@ test.skipIf(missing)(
     await picketOk(hosts, 'n2', 'enable', 'vm:web0', 'n2');
     await expectWritesIntact(web);
     await warning(hosts, 'n1', /cannot start/, false);
+  },
+);
+
+test.skipIf(missing)(
+  'status warns of a secret, a console password and a managed save image that stay behind',
+  async () => {
+    const uuid = '0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f';
+    const vault = await hosts.libvirt.addGuest('vault');
+    const image = `${hosts.lab.shared}/vault.luks`;
+    const secret = `<secret><uuid>${uuid}</uuid></secret>`;
+    const defineSecret = `echo '${secret}' | virsh secret-define /dev/stdin && virsh secret-set-value ${uuid} a2V5`;
+    await shell(
+      'n1',
+      `${defineSecret} && qemu-img create -f luks --object secret,id=s,data=key -o key-secret=s,iter-time=10 ${image} 1M`,
+    );
+    const disk = `<disk type='file'><source file='${image}'/><target dev='vdb'/><encryption format='luks'><secret type='passphrase' uuid='${uuid}'/></encryption></disk>`;
+    const vnc = "<graphics type='vnc' port='-1' listen='127.0.0.1' passwd='secret'/>";
+    await editXml(vault, (xml) => xml.replace('</devices>', `${disk}${vnc}</devices>`));
+    await vault.define('n1');
+    await picketOk(hosts, 'n1', 'enable', 'vm:vault', 'n1');
+    await warning(hosts, 'n1', /vault cannot start on n2: the libvirt secret 0a81f5b2/);
+    await warning(hosts, 'n1', /vault would start on n2 without its console password/);
+    expect((await hosts.picket('n1', 'doctor', 'vault')).stdout).toContain(`secret ${uuid} is not defined`);
+    await shell('n2', defineSecret);
+    await vault.define('n2');
+    await warning(hosts, 'n1', /libvirt secret|console password/, false);
+    await picketOk(hosts, 'n1', 'freeze', 'vm:vault');
+    await hosts.virsh('n1', 'managedsave', 'vault');
+    await warning(hosts, 'n2', /vault has a managed save image on n1/);
   },
 );

@@ -67,7 +67,8 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
     const lastOwner = serviceEntry(deps.ledger(), service)?.lastOwner ?? 0;
     // A guest that has never run in the cluster starts as this node has it, if it has it.
     if (lastOwner === 0) await synchronizer.sync(name, 'flush');
-    await peers.collect(name);
+    const outdated = await peers.collect(name);
+    if (outdated !== undefined) return { outdated, problems: [] };
     // If this fails, the check of the images still applies.
     await synchronizer
       .exclusive(name, (context) => adoptFromOutdated(context, lastOwner))

@@ -26,7 +26,7 @@ import { createGuestCare, type NodeGuestCare, runsThere } from './care.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import type { GuestCare } from './guarded-agents.ts';
 import { createGuestNotes } from './hook-notes.ts';
-import { createPeers, digestsOf } from './peers.ts';
+import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
 import { mayStartHere } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
@@ -175,9 +175,10 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
         case STORE_QUESTION:
           await storeText(fields);
           return { stores: true };
-        case SYNC_QUESTION:
-          await synchronizer.sync(guest, 'flush');
-          return { digests: digestsOf(ledger(), guest) };
+        case SYNC_QUESTION: {
+          const { unrecorded } = await synchronizer.sync(guest, 'flush');
+          return { digests: digestsOf(ledger(), guest), unrecorded } satisfies SyncAnswer;
+        }
         default:
           return commands.answer(question, argument);
       }

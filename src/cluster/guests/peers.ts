@@ -27,7 +27,14 @@ export interface PeersDeps {
 }
 
 /** The digests that a member's ledger has for a guest. */
-export type Digests = { readonly [part in Part]?: string | undefined };
+type Digests = { readonly [part in Part]?: string | undefined };
+
+/** A member's answer to SYNC_QUESTION. */
+export interface SyncAnswer {
+  readonly digests?: Digests;
+  /** See SyncResult. */
+  readonly unrecorded?: string | undefined;
+}
 
 /** No method rejects. */
 export interface Peers {
@@ -35,8 +42,11 @@ export interface Peers {
   /** Sends a text to all members and then records it, unless the record is no longer `replaces`. True when recorded. */
   publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean>;
   publishUsage(guest: string, usage: UsageRecord): Promise<boolean>;
-  /** Has all members record their changes to a guest, and waits until this node's ledger has them. */
-  collect(guest: string): Promise<void>;
+  /**
+   * Has all members record their changes to a guest, and waits until this node's ledger has them. Resolves with the
+   * reason when a member has newer state that this node cannot get.
+   */
+  collect(guest: string): Promise<string | undefined>;
   /** The members that run a released version, which copies only definitions. */
   outdated(): Promise<readonly NodeId[]>;
   /** The definition that libvirt has on such a member. */
@@ -44,6 +54,8 @@ export interface Peers {
 }
 
 const TIMEOUT: Millis = 5_000;
+/** A member needs several calls to libvirt and a ledger write to record a change. */
+const SYNC_TIMEOUT: Millis = 15_000;
 const POLL: Millis = 10;
 
 export function digestsOf(ledger: Ledger, guest: string): Digests {
@@ -102,14 +114,21 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
     },
     async collect(guest) {
       const before = digestsOf(ledger(), guest);
-      const answers = await Promise.all(
-        members().map((member) => rpc().ask(member, SYNC_QUESTION, { guest }, TIMEOUT)),
-      );
-      const reported = answers.flatMap((answer) => (answer as { readonly digests?: Digests }).digests ?? []);
+      const ask = async (member: Member): Promise<SyncAnswer> => {
+        const answer = await rpc().ask(member, SYNC_QUESTION, { guest }, SYNC_TIMEOUT);
+        // The record from the last stop stands for a member that does not answer.
+        return answer instanceof Error ? {} : (answer as SyncAnswer);
+      };
+      const answers = await Promise.all(members().map(ask));
+      const reported = answers.flatMap(({ digests }) => digests ?? []);
       const changed = PARTS.filter((part) =>
         reported.some((one) => one[part] !== undefined && one[part] !== before[part]),
       );
-      await until(() => changed.every((part) => digestsOf(ledger(), guest)[part] !== before[part]));
+      const hasArrived = await until(() =>
+        changed.every((part) => digestsOf(ledger(), guest)[part] !== before[part]),
+      );
+      if (!hasArrived) return 'its newest state has not reached this node yet';
+      return answers.find(({ unrecorded }) => unrecorded !== undefined)?.unrecorded;
     },
     async outdated() {
       const found = await Promise.all(

@@ -115,7 +115,7 @@ async function apply(
   await context.baselines.update(guest, {
     definition: { cluster: record.digest, local: checksum(after.definition) },
   });
-  const message = `Updated the definition of ${guest} on ${nodeName} from ${record.by}`;
+  const message = `Updated the definition of ${guest} on ${nodeName}`;
   context.emit({ name: 'guest.defined', service, node: nodeName, message });
   return { local: after };
 }

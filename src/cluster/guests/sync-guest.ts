@@ -1,5 +1,5 @@
 /** One round of synchronization between the local libvirt and the cluster, for one guest. */
-import { type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type LocalGuest, readGuest, runsHere } from '#src/guests/definition-here.ts';
 import type { DiskImage } from '#src/guests/disk-images.ts';
@@ -20,6 +20,8 @@ export interface SyncResult {
   readonly silent?: string;
   /** Why the guest must not start here: this node has outdated state. */
   readonly outdated?: string | undefined;
+  /** Why the guest must not start elsewhere: this node ran it last, and has newer state than the cluster. */
+  readonly unrecorded?: string | undefined;
   /** State that could not be copied, as sentences for status. */
   readonly problems: readonly string[];
   /** Whether the cluster has yet to record the disks in use. */
@@ -73,7 +75,11 @@ export async function syncGuest(context: SyncContext, booted?: readonly DiskImag
     problem('copy its UEFI variables and TPM state to the other nodes', firmware.notPublished),
     problem('synchronize its snapshot metadata', snapshots),
   ];
-  return { local, outdated, problems: problems.filter((one) => one !== undefined), isPending };
+  // Firmware state that was never recorded, for example under a coordinator of a released version, is only a warning.
+  const hasFirmwareRecord = guestRecord(context.ledger(), guest, 'firmware') !== undefined;
+  const error = definition.notPublished ?? (hasFirmwareRecord ? firmware.notPublished : undefined);
+  const unrecorded = ranLast ? problem(`get its newest state from ${nodeName}`, error) : undefined;
+  return { local, outdated, unrecorded, problems: problems.filter((one) => one !== undefined), isPending };
 }
 
 /** Whether a migration or a start is changing the guest in libvirt, so that what it shows is no operator's edit. */

@@ -11,7 +11,7 @@ const START = {
 } as never as Operation;
 
 /** The start of a guest that runs there; and what was done for it, in order. */
-async function start(there: string | undefined, outdated?: string) {
+async function start(there: string | undefined, outdated?: string, unrecorded?: string) {
   const done: string[] = [];
   const care = createGuestCare({
     self: 1,
@@ -24,7 +24,7 @@ async function start(there: string | undefined, outdated?: string) {
       done: async (guest, what) => void done.push(`${guest} may not ${what}`),
     },
     synchronizer: { sync: async () => ({ outdated, problems: [] }), exclusive: async () => undefined },
-    peers: { collect: async () => {} },
+    peers: { collect: async () => unrecorded },
     runsOn: async () => there,
     ports: {
       ...virshPorts(async () => ({ kind: 'exited', code: 0, stdout: '<domain/>', stderr: '' }) as never),
@@ -63,5 +63,11 @@ test('what runs on another node is not started a second time', async () => {
 test('a guest does not start on a node that could not get its newest state', async () => {
   const { result, done } = await start(undefined, 'cannot update its definition');
   expect(result).toMatchObject({ ok: false, reason: 'cannot update its definition' });
+  expect(done).not.toContain('started');
+});
+
+test('a guest does not start while the node that ran it has newer state than the cluster', async () => {
+  const { result, done } = await start(undefined, undefined, 'cannot get its newest state from n2');
+  expect(result).toMatchObject({ ok: false, reason: 'cannot get its newest state from n2' });
   expect(done).not.toContain('started');
 });
