@@ -152,7 +152,7 @@ describe.skipIf(missing)('a managed unit', () => {
     await expectCritical('db');
     await hosts.shell('n2', 'systemctl kill db; systemctl stop shop');
     for (const service of ['db', 'shop'])
-      await hosts.shell('n1', `picket test stop ${service}; picket disable ${service}`);
+      await hosts.shell('n1', `picket test stop ${service}; picket disable ${service}`, { timeout: 90_000 });
   });
 
   test('can be started manually while its stopped service is frozen', async () => {
