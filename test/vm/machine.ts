@@ -54,7 +54,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
   const bmc = hardware.bmcWatchdog ? ' systemd.wants=lab-bmc.service' : '';
-  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off net.ifnames=0 systemd.show_status=0 systemd.hostname=${node} systemd.machine_id=${machineId}`;
+  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
   const drive = (id: string, file: string, more = ''): readonly string[] => [
     ...['-drive', `if=none,id=${id},file=${file},format=raw${more}`],
     ...['-device', `virtio-blk-pci,drive=${id}`],

@@ -1,5 +1,6 @@
 /** What the image is made of: Debian's packages in one archive, and its kernel with the modules that are needed. */
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { must } from '#test/lab/run.ts';
 import { cached } from './cache.ts';
 import { KERNEL_PACKAGE, NODE_PACKAGES } from './packages.ts';
@@ -38,21 +39,50 @@ export async function obtainDebian(say: (line: string) => void): Promise<Debian>
       { timeout: 30 * MINUTES },
     );
   });
-  const [version = ''] = await readdir(`${folder}/modules/lib/modules`);
-  return { root: `${folder}/root.tar`, kernel: `${folder}/vmlinux`, modules: `${folder}/modules`, version };
+  const suite = process.env['PICKET_LAB_KERNEL'];
+  const kernel = suite ? await cached('kernel', [suite], (work) => fetchKernelOf(suite, work)) : folder;
+  const [version = ''] = await readdir(`${kernel}/modules/lib/modules`);
+  return { root: `${folder}/root.tar`, kernel: `${kernel}/vmlinux`, modules: `${kernel}/modules`, version };
 }
 
-async function fetchKernel(work: string): Promise<void> {
-  const depends = await must(['apt-cache', 'depends', '--important', KERNEL_PACKAGE]);
+/** Fetches the kernel of another suite from the machine's Debian mirror, with package lists that the machine's apt never sees. */
+async function fetchKernelOf(suite: string, work: string): Promise<void> {
+  const targets = ['apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Origin: Debian', 'Label: Debian'];
+  const [mirror] = (await must(targets)).split('\n');
+  await mkdir(`${work}/apt/partial`, { recursive: true });
+  await writeFile(`${work}/sources.list`, `deb ${mirror} ${suite} main\n`);
+  const apt = [
+    `Dir::Etc::SourceList=${work}/sources.list`,
+    'Dir::Etc::SourceParts=-',
+    `Dir::State::Lists=${work}/apt`,
+    'Dir::State::status=/dev/null',
+    `Dir::Cache=${work}/apt`,
+  ].flatMap((option) => ['-o', option]);
+  await must(['apt-get', ...apt, 'update'], { timeout: 10 * MINUTES });
+  await fetchKernel(work, apt);
+}
+
+async function fetchKernel(work: string, apt: readonly string[] = []): Promise<void> {
+  const depends = await must(['apt-cache', ...apt, 'depends', '--important', KERNEL_PACKAGE]);
   const [, name, version] = /Depends: (linux-image-(\S+))/.exec(depends) ?? [];
   if (name === undefined) throw new Error(`apt-cache knows no kernel for ${KERNEL_PACKAGE}:\n${depends}`);
   const [package_, tree] = [`${work}/package`, `${work}/tree`];
   await mkdir(package_);
-  await must(['apt-get', 'download', name], { cwd: package_, timeout: 10 * MINUTES });
+  // Newer kernels are split into several packages.
+  const parts = (await must(['apt-cache', ...apt, 'depends', '--important', name])).match(
+    /linux-(base|binary|modules)-\d\S+/g,
+  );
+  await must(['apt-get', ...apt, 'download', name, ...(parts ?? [])], {
+    cwd: package_,
+    timeout: 10 * MINUTES,
+  });
   for (const deb of await readdir(package_)) {
     await must(['dpkg-deb', '-x', `${package_}/${deb}`, tree], { timeout: 5 * MINUTES });
   }
-  await unpackKernel(`${tree}/boot/vmlinuz-${version}`, `${work}/vmlinux`);
+  // Since Debian 13 the modules are below /usr, and the split packages have the kernel next to them.
+  if (!existsSync(`${tree}/lib`)) await rename(`${tree}/usr/lib`, `${tree}/lib`);
+  const split = `${tree}/lib/modules/${version}/vmlinuz`;
+  await unpackKernel(existsSync(split) ? split : `${tree}/boot/vmlinuz-${version}`, `${work}/vmlinux`);
   await must(['depmod', '-b', tree, `${version}`], { timeout: 5 * MINUTES });
   await mkdir(`${work}/modules/lib`, { recursive: true });
   await rename(`${tree}/lib/modules`, `${work}/modules/lib/modules`);

@@ -29,22 +29,26 @@ const MINUTES = 60_000;
 /** Resolves with the image; whatever of it isn't there is built first. Needs root. */
 export async function obtainImage(say: (line: string) => void = () => {}): Promise<Image> {
   const debian = await obtainDebian(say);
-  const folder = await cached('image', [debian.root, ...(await ingredients())], async (work) => {
-    say('Building the image of the virtual hosts ...');
-    const root = `${work}/root`;
-    await mkdir(root);
-    await must(['tar', '-C', root, '-xf', debian.root], { timeout: 5 * MINUTES });
-    await must(['sh', '-c', 'gunzip -c "$0"/boot/xen-*-amd64.gz >"$1"', root, `${work}/xen`]);
-    await must([`${HERE}/customize.sh`, root]);
-    await installModules(debian, root);
-    await installXenGuest(debian, root);
-    await must(['mksquashfs', root, `${work}/root.squashfs`, '-comp', 'lz4', '-quiet', '-no-progress'], {
-      timeout: 15 * MINUTES,
-    });
-    await rm(root, { recursive: true });
-    const modules = await moduleFiles(debian, EARLY_MODULES);
-    await makeInitrd(`${work}/initrd`, { files: { init: `${HERE}/init` }, modules });
-  });
+  const folder = await cached(
+    'image',
+    [debian.root, debian.version, ...(await ingredients())],
+    async (work) => {
+      say('Building the image of the virtual hosts ...');
+      const root = `${work}/root`;
+      await mkdir(root);
+      await must(['tar', '-C', root, '-xf', debian.root], { timeout: 5 * MINUTES });
+      await must(['sh', '-c', 'gunzip -c "$0"/boot/xen-*-amd64.gz >"$1"', root, `${work}/xen`]);
+      await must([`${HERE}/customize.sh`, root]);
+      await installModules(debian, root);
+      await installXenGuest(debian, root);
+      await must(['mksquashfs', root, `${work}/root.squashfs`, '-comp', 'lz4', '-quiet', '-no-progress'], {
+        timeout: 15 * MINUTES,
+      });
+      await rm(root, { recursive: true });
+      const modules = await moduleFiles(debian, EARLY_MODULES);
+      await makeInitrd(`${work}/initrd`, { files: { init: `${HERE}/init` }, modules });
+    },
+  );
   return {
     kernel: debian.kernel,
     initrd: `${folder}/initrd`,

@@ -22,7 +22,7 @@ export const NODE_PACKAGES: readonly string[] = [
 /** Whatever they depend on comes along. */
 export const KERNEL_MODULES: readonly string[] = [
   ...['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'squashfs', 'overlay', '9pnet_virtio', '9p'],
-  ...['ext4', 'crc32c_generic', 'crc32c_intel', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4', 'unix'],
+  ...['ext4', 'crypto-crc32c', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4'],
   ...['configfs', 'dlm', 'gfs2', 'dm_mod'],
   ...['ipmi_si', 'ipmi_devintf', 'ipmi_watchdog'],
   ...['xenfs', 'xen-privcmd', 'xen-evtchn', 'xen-gntdev', 'xen-gntalloc', 'xen-blkback'],

@@ -1,5 +1,7 @@
 /** Takes the kernel out of the file that boot loaders want, so that QEMU can start it without one. */
+
 import { readFile, rm, writeFile } from 'node:fs/promises';
+import { zstdDecompressSync } from 'node:zlib';
 import { must } from '#test/lab/run.ts';
 
 // Fields of the boot protocol's header (the kernel's Documentation/arch/x86/boot.rst).
@@ -8,14 +10,17 @@ const PAYLOAD_OFFSET = 0x248;
 const PAYLOAD_LENGTH = 0x24c;
 const SECTOR = 512;
 const XZ = 'fd377a585a00';
+const ZSTD = '28b52ffd';
 
-/** Writes the uncompressed kernel of a bzImage to `to`; rejects for a compression other than Debian's (xz). */
+/** Writes the uncompressed kernel of a bzImage to `to`; rejects for a compression other than Debian's (xz, zstd). */
 export async function unpackKernel(bzImage: string, to: string): Promise<void> {
   const data = await readFile(bzImage);
   const setup = ((data[SETUP_SECTORS] ?? 0) + 1) * SECTOR;
   const start = setup + data.readUInt32LE(PAYLOAD_OFFSET);
   const length = data.readUInt32LE(PAYLOAD_LENGTH);
   const magic = data.subarray(start, start + XZ.length / 2).toString('hex');
+  if (magic.startsWith(ZSTD))
+    return writeFile(to, zstdDecompressSync(data.subarray(start, start + length - 4)));
   if (magic !== XZ) throw new Error(`${bzImage} is compressed with something else than xz (${magic})`);
   await writeFile(`${to}.xz`, data.subarray(start, start + length));
   // Behind the stream stands its length, which is none of xz's business.
