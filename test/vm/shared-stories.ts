@@ -202,8 +202,14 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     const sum = await write(host);
     isWithdrawn = true;
     await shell(host, 'echo 1 >/sys/fs/gfs2/vm:images/withdraw');
-    await writeOnce(lab, peer, `/images/${host}.held`);
-    expect(await replays(peer)).toBe(before + 1);
+    // Linux 7.3.8 hits a BUG on the withdrawing node if a peer reads its files before it has left the lockspace.
+    await until(
+      'the journal replay',
+      async () => ((await replays(peer)) > before ? true : undefined),
+      PATIENCE_MS,
+      () => guest.findings(),
+      1_000,
+    );
     expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
     expect(await ordersOf(lab)).toEqual(orders);
     await shell(peer, 'picket thaw storage');
