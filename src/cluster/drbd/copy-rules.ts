@@ -34,11 +34,12 @@ export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyR
   // A copy that is UpToDate right after a boot continued alone earlier. This restores a mark that was lost or never stored.
   const isAhead = state.upToDate && !state.synchronized && (state.writable || !wasVerified);
   const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
+  const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
   const reporting = peers.filter(({ record, memberBoot }) => record && record.boot === memberBoot);
   return {
     boot,
     verified: wasVerified || state.connected || state.writable || reporting.length >= state.peers,
-    diverged: kept ?? (isAhead ? { since: now } : undefined),
+    diverged: kept ?? (isAhead ? mark : undefined),
     supersedes: own.record?.supersedes,
   };
 }
@@ -49,7 +50,7 @@ export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyR
     boot,
     verified: true,
     diverged: { since: now, chosenBy: who },
-    supersedes: marksOf(peers, isChosen),
+    supersedes: marksOf(peers, mayBeChosen),
   };
 }
 
@@ -121,11 +122,15 @@ function divergenceOf({ own, peers }: Copies, copy: Copy): Divergence | undefine
 
 /** A chosen copy prevails over one that was only used alone. Two decisions cannot be ordered, because clocks may be wrong. */
 function prevails(copies: Copies, copy: Copy, other: Copy): boolean {
-  return isChosen(divergenceOf(copies, copy)) && !isChosen(divergenceOf(copies, other));
+  return isChosen(divergenceOf(copies, copy)) && !mayBeChosen(divergenceOf(copies, other));
 }
 
 function isChosen(mark: Divergence | undefined): boolean {
   return mark?.chosenBy !== undefined;
+}
+
+function mayBeChosen(mark: Divergence | undefined): boolean {
+  return isChosen(mark) || mark?.historyLost === true;
 }
 
 function marksOf(

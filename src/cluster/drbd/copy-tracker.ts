@@ -102,7 +102,9 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       return isStored();
     },
     withdraw(resource) {
-      records.set(resource, beforeChoice.get(resource) ?? { boot, verified: false });
+      const before = beforeChoice.get(resource);
+      if (before === undefined) records.delete(resource);
+      else records.set(resource, before);
       follow();
     },
     warnings: () => known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []),

@@ -11,6 +11,8 @@ export interface Divergence {
   readonly since: Millis;
   /** The operator who chose this copy with `picket drbd use-data`. */
   readonly chosenBy?: string;
+  /** The node had lost its record, so it cannot rule out that its copy was chosen. */
+  readonly historyLost?: true;
 }
 
 export interface CopyRecord {

@@ -65,6 +65,8 @@ test('a node that continues alone again replaces its superseded mark', () => {
 test('a node that has lost its ledger still keeps the peer from using the other copy', () => {
   const record = observe(copies(undefined, USED_ALONE), DISCONNECTED, 9);
   expect(whyStale(copies(USED_ALONE, record))).toContain('needs a resync');
+  // The lost record may have held a later decision than the peer's.
+  expect(whyStale(copies(CHOSEN, record))).toContain('needs a resync');
 });
 
 test('a decision replaces a known earlier one, whatever the clocks show', () => {
