@@ -121,6 +121,8 @@ export type Reply =
       readonly handover?: 'running' | 'paused';
       /** With `may-run`: some of its resources run, and its last stop failed. */
       readonly partlyRuns?: true;
+      /** With `may-run`: at least one resource, or a process of it, is known to exist. */
+      readonly active?: true;
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
@@ -333,6 +335,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       ...(wire.performed.migrating && { migrating: true }),
       ...((handover === 'running' || handover === 'paused') && { handover }),
       ...readFacts({ ...wire.performed, reason }),
+      ...(wire.performed.active && { active: true }),
       ...(wire.performed.partlyRuns && { partlyRuns: true }),
     };
   }

@@ -1569,6 +1569,9 @@ export namespace picket {
         /** Performed handover. */
         handover: string;
 
+        /** Performed active. */
+        active: boolean;
+
         /** Performed partlyRuns. */
         partlyRuns: boolean;
 
@@ -1619,6 +1622,9 @@ export namespace picket {
 
             /** Performed handover */
             handover?: (string|null);
+
+            /** Performed active */
+            active?: (boolean|null);
 
             /** Performed partlyRuns */
             partlyRuns?: (boolean|null);

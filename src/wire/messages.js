@@ -3952,6 +3952,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [movedAway] Performed movedAway
          * @property {boolean|null} [stillRuns] Performed stillRuns
          * @property {string|null} [handover] Performed handover
+         * @property {boolean|null} [active] Performed active
          * @property {boolean|null} [partlyRuns] Performed partlyRuns
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
@@ -4049,6 +4050,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.handover = "";
 
         /**
+         * Performed active.
+         * @member {boolean} active
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.active = false;
+
+        /**
          * Performed partlyRuns.
          * @member {boolean} partlyRuns
          * @memberof picket.Performed
@@ -4088,6 +4097,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.stillRuns);
             if (message.handover != null && $Object.hasOwnProperty.call(message, "handover") && message.handover !== "")
                 writer.uint32(/* id 8, wireType 2 =*/66).string(message.handover);
+            if (message.active != null && $Object.hasOwnProperty.call(message, "active") && message.active !== false)
+                writer.uint32(/* id 9, wireType 0 =*/72).bool(message.active);
             if (message.partlyRuns != null && $Object.hasOwnProperty.call(message, "partlyRuns") && message.partlyRuns !== false)
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.partlyRuns);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -4201,6 +4212,15 @@ export const picket = $root.picket = (() => {
                             message.handover = value;
                         else
                             delete message.handover;
+                        continue;
+                    }
+                case 9: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.active = value;
+                        else
+                            delete message.active;
                         continue;
                     }
                 case 10: {

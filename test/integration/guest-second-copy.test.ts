@@ -18,3 +18,20 @@ test('the second copy is paused, and the advice in status resolves the conflict'
   await hosts.started('g1', 'n1');
   expect([await state('n1'), await state('n2')]).toEqual(['running', 'shut off']);
 });
+
+test('a guest is not started while a host whose libvirt hangs has its QEMU process', async () => {
+  const { hosts } = story;
+  const picket = async (...words: string[]) => expect((await hosts.picket('n1', ...words)).code).toBe(0);
+  await picket('disable', 'vm:g1');
+  // The freeze keeps the periodic probe from finding the guest first.
+  await picket('freeze', 'vm:g1');
+  await hosts.guest('g1').define('n2');
+  expect((await hosts.libvirt.virsh('n2', 'start', 'g1')).code).toBe(0);
+  await hosts.libvirt.signalLibvirtd('n2', 'STOP');
+  await picket('thaw', 'vm:g1');
+  await hosts.picket('n1', 'enable', 'vm:g1', 'n1');
+  await hosts.started('g1', undefined, 90_000);
+  await hosts.libvirt.signalLibvirtd('n2', 'CONT');
+  expect((await hosts.libvirt.virsh('n1', 'domstate', 'g1')).stdout.trim()).toBe('shut off');
+  await hosts.neverTwice();
+});

@@ -9,8 +9,8 @@ export const ORDERS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/services/order-outcome.ts',
-        find: "return ok ? { type: 'stopped', node } : { type: 'stop-failed', node, reason };",
-        replace: "return { type: 'stopped', node };",
+        find: "if (ok) return { type: 'stopped', node };",
+        replace: "if (ok || node > 0) return { type: 'stopped', node };",
       },
     ],
     seeds: 40,

@@ -40,7 +40,7 @@ export async function findMovedExternally(
       const isLast = state !== 'may-run' || clock.now() >= end;
       if (state === 'running') resolve(member);
       // The guest's process exists there, although its libvirt does not answer.
-      if (isLast && look.kind === 'done' && look.partlyRuns) resolve(member);
+      if (isLast && look.kind === 'done' && look.active) resolve(member);
       if (isLast) return;
       await pause(clock, LOOK_AGAIN_MS, over.signal);
     }

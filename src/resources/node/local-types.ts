@@ -152,6 +152,8 @@ export interface ProbeResult {
   readonly handover?: Handover;
   /** With `may-run`: some of its resources run, and its last stop failed. */
   readonly partlyRuns?: true;
+  /** With `may-run`: at least one resource, or a process of it, is known to exist. */
+  readonly active?: true;
 }
 
 export type LocalEvent =

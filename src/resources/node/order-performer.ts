@@ -302,7 +302,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const guest = { ...config, resources: [migrant.guest] } as ServiceConfig;
     const leftFor = order.progressed?.target;
     const options = { begun, probe: true, cancel: order.cancel.signal, down: new Set<string>(), leftFor };
-    const { found: _found, active: _active, ...result } = await probeTree(trees, guest, options);
+    const { found: _found, ...result } = await probeTree(trees, guest, options);
     const { state } = result;
     if (state !== 'running') await monitoring.end(service.id);
     // Without its guest, what that stood on is still in use here: only a stop ends it.
@@ -326,7 +326,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // What is not monitored would stay as it is told here.
     const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
     const options = { begun, probe, unseen, cancel: order.cancel.signal, down, leftFor };
-    const { found, active, ...result } = await probeTree(trees, config, options);
+    const { found, ...result } = await probeTree(trees, config, options);
     // A service that was removed from cluster.xml keeps `active`: it could not be stopped without it.
     const isGone = result.state === 'stopped' && service.phase !== 'awaited';
     service.active = isGone && configured(service.id) !== undefined ? undefined : config;
@@ -334,7 +334,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // resources.
     if (isGone && asStarted) journal.gone(service.id);
     for (const name of found) subtrees.found.add(name);
-    if (service.phase === 'stuck') return active ? { ...result, partlyRuns: true } : result;
+    if (service.phase === 'stuck') return result.active ? { ...result, partlyRuns: true } : result;
     // A unit that Picket did not start may have opened its files before the storage was mounted. It is reported as
     // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to resolve.
     const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;

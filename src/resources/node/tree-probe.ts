@@ -15,8 +15,6 @@ export interface ProbeOptions extends LookKind {
 }
 
 export interface TreeProbe extends ProbeResult {
-  /** With `may-run`: a resource that must not be on two nodes is known to be running. */
-  readonly active?: true;
   /** Independent resources that do not run as they should while the rest of the service does. */
   readonly found: readonly string[];
 }

@@ -6,7 +6,7 @@ import { pause } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 
 it.each([
-  ['finds a guest whose process exists there', { partlyRuns: true } as const, 2],
+  ['finds a guest whose process exists there', { active: true } as const, 2],
   ['gives up if there is no sign of the guest', {}, undefined],
 ])('%s', async (_title, evidence, expected) => {
   const timeline = createTimeline();
