@@ -122,7 +122,11 @@ async function doubted(guest: Guest, result: MonitorResult): Promise<MonitorResu
   if (result.status === 'running') return (await askXen(guest)) ?? result;
   if (result.status !== 'not-running') return result;
   const stray = await strayGuest(guest);
-  return stray === undefined ? result : { status: 'unknown', reason: stray, alive: true };
+  if (stray === undefined) return result;
+  // A Xen that does not answer is no evidence of the guest.
+  const alive =
+    !guest.driver.ownsGuests || (await xenDomain(guest.operation.ports.commands, guest.name)) !== undefined;
+  return { status: 'unknown', reason: stray, ...(alive && { alive }) };
 }
 
 /** A migration that broke off may leave a guest at its source that will never go on, while libvirt calls it running. */

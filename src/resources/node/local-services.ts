@@ -78,12 +78,12 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   }
 
   function isUsedByOthers(service: string, resource: ResourceConfig): boolean {
-    const identity = identityOf(resource);
+    // Resources with different names or types may run the same unit.
+    const keyOf = (one: ResourceConfig): string => runner.unitsOf([one])[0] ?? identityOf(one);
+    const key = keyOf(resource);
     return [...locals.values()].some(
       ({ id, active }) =>
-        id !== service &&
-        active !== undefined &&
-        startOrder(active).some((one) => identityOf(one) === identity),
+        id !== service && active !== undefined && startOrder(active).some((one) => keyOf(one) === key),
     );
   }
 

@@ -117,6 +117,19 @@ describe('the probe of a service that does not run here', () => {
     expect(bed.lines('order')).not.toContain('-shared');
   });
 
+  it('leaves a unit alone that another service on this node runs under another name', async () => {
+    // The two scripts stand for one unit, like two `samba` resources.
+    const [mine, other] = [script('smbd'), script('alias', `exec ${bed.path('smbd')} $1`)];
+    const registry = createRegistry([{ ...createScriptAgent(), unitOf: () => 'smbd.service' }]);
+    const mail = service({ id: 'service:mail', name: 'mail', resources: [other] });
+    const local = bed.daemon([web(mine), mail], { registry });
+    await local.probe(WEB);
+    await local.start('service:mail');
+    expect(await local.findStrays(WEB)).toEqual([]);
+    await local.start(WEB);
+    expect(bed.lines('order')).not.toContain('-smbd');
+  });
+
   it('does not delay a start, and does not report what that start has started', async () => {
     const hangs = `if [ $1 = status ] && rmdir ${bed.path('hang')} 2>/dev/null; then exec sleep 1000; fi`;
     const local = await daemon(web(script('disk', hangs), script('server')));
