@@ -47,7 +47,7 @@ export async function syncGuest(context: SyncContext, booted?: readonly DiskImag
   const disks = local?.live === undefined ? undefined : disksInUse(context, local.live, booted);
   const ranLast = disks !== undefined || (local !== undefined && ranHere !== undefined && !isTakenOver);
   // The snapshots and the firmware state disappear when a guest is undefined, and must then be restored.
-  if (local === undefined) await baselines.update(guest, { ranHere: undefined });
+  if (local === undefined) await baselines.update(guest, { ranHere: undefined, snapshots: undefined });
   if (disks !== undefined && (ranHere === undefined || usage?.by !== nodeName))
     await baselines.update(guest, { ranHere: usageId(usage) });
 
