@@ -123,6 +123,23 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
   return `the guest is paused on ${target.nodeName}, whose libvirt does not answer: ${why}`;
 }
 
+/**
+ * Destroys the paused copy that a failed migration left on the target, while the cluster has members of an earlier release.
+ * The target would report that copy as a running guest. The guest must be on this host, and no migration may be in progress.
+ */
+export async function discardOnTarget(guest: Guest, target: MigrationTarget): Promise<void> {
+  const { driver, operation, name } = guest;
+  const settings = migrationSettings(operation.resource.attributes, driver);
+  for (const { uri } of routesTo(target, settings, driver)) {
+    // An unreachable target must not use up the time of the probe.
+    const limit = Math.min(QUERY_MS, guest.left() / 3);
+    const answer = await callVirsh(operation, uri, ['domstate', '--reason', name], limit);
+    if (answer.kind === 'done' && answer.state?.state === 'paused')
+      await callVirsh(operation, uri, ['destroy', name], limit);
+    if (answer.kind !== 'silent') return;
+  }
+}
+
 function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {
   if (answer.kind === 'done') return { ok: true };
   if (goesOn !== undefined) return outOfTime(ended === undefined ? goesOn : `${ended}; ${goesOn}`);

@@ -9,7 +9,7 @@ import { type GuestState, judgeState, kindOf, stateText } from './domain-state.t
 import { endMigration } from './end-migration.ts';
 import { type Guest, isHere, openGuest, type Sight } from './guest.ts';
 import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
-import { resumeOnTarget } from './migrate.ts';
+import { discardOnTarget, resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -36,8 +36,7 @@ export async function monitorGuest(operation: Operation, depth: number): Promise
     result = await judge(guest, sight);
   }
   if (operation.probe === true && result.status === 'not-running') return withHandover(guest, result);
-  if (operation.probe === true && isHere(sight) && result.status !== 'unknown')
-    await removeHandoverNote(operation);
+  if (operation.probe === true && isHere(sight) && result.status !== 'unknown') await endHandover(guest);
   if (result.status !== 'running' || depth < DEEP || sight.kind !== 'known') return result;
   return (
     (await askXen(guest)) ??
@@ -59,6 +58,15 @@ async function withHandover(guest: Guest, result: MonitorResult): Promise<Monito
   const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
   const why = isWaiting && leftFor !== undefined ? await resumeOnTarget(guest, leftFor) : undefined;
   return why === undefined ? result : { status: 'unknown', reason: why };
+}
+
+/** The guest is on this host to stay, so any migration of it is over. */
+async function endHandover(guest: Guest): Promise<void> {
+  const { operation } = guest;
+  const { coordinatorResumes, leftFor } = operation;
+  const isSource = leftFor !== undefined && (await readHandoverNote(operation))?.role === 'source';
+  if (isSource && !coordinatorResumes && isHere(await guest.look())) await discardOnTarget(guest, leftFor);
+  await removeHandoverNote(operation);
 }
 
 /** Only libvirt is asked, because this runs periodically for every guest that belongs to another node. */

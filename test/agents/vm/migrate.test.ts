@@ -202,6 +202,25 @@ describe('the handover', () => {
     expect(world.calls.includes('resume g')).toBe(resumes);
   });
 
+  it.each([
+    ['paused (user)', true],
+    [RUNS, false],
+  ])(
+    'that fails in a half-upgraded cluster leaves no paused copy on the target: %s',
+    async (copy, destroys) => {
+      // The first four answers are the source's.
+      const world = play({
+        domstate: [RUNS, RUNS, RUNS, RUNS, copy],
+        migrate: [{ error: 'lost' }],
+        domjobinfo: [SENDING, NO_JOB],
+      });
+      await migrate(world);
+      const found = world.agent.monitor({ ...world.operation, probe: true, leftFor: TARGET }, 0);
+      expect(await world.during(found)).toMatchObject({ status: 'running' });
+      expect(world.calls.includes('destroy g')).toBe(destroys);
+    },
+  );
+
   async function arrived(...later: string[]): Promise<Play> {
     const world = play({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' }, CURRENT);
     const prepared = world.agent.migration?.prepare(world.operation);

@@ -262,8 +262,9 @@ g                                            3   128     1     ${state}       4.
 
   it('does not answer: nobody can tell that the guest is off', async () => {
     const { agent, operation, during } = xen({ domstate: [OFF], xl: [LATE] });
-    expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({
+    expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'unknown',
+      reason: expect.stringContaining('xl list fails'),
     });
   });
 });
