@@ -232,6 +232,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
         apply(service, { type: 'resource-failed', node: entry.owner, reason: there.reason || 'not running' });
         return evaluate();
       }
+      // A copy without the rest of its service is stopped. It must not shut down or save its memory, which both write.
+      if (there.kind === 'done') void deps.perform(node, service, 'pause');
     }
     deps.log.warn(
       { service, node: nodeName(node), resources },

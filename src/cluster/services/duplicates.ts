@@ -20,7 +20,9 @@ export async function pauseDuplicates(
 ): Promise<void> {
   /** Pauses one of two copies and returns the other. The owner's copy is paused only if the other one cannot be. */
   async function keepOne(one: NodeId, other: NodeId): Promise<NodeId> {
-    const [preferred, second] = other === owner ? [other, one] : [one, other];
+    // The choice must not depend on the order of the answers, or a later round would pause the surviving copy.
+    const prefersOther = other === owner || (one !== owner && other < one);
+    const [preferred, second] = prefersOther ? [other, one] : [one, other];
     for (const [node, kept] of [
       [second, preferred],
       [preferred, second],

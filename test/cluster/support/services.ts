@@ -19,6 +19,8 @@ export interface ServicesPlan {
   readonly missing?: readonly number[];
   /** Whether an operation succeeds. */
   readonly succeeds?: (operation: string, service: string, node: number) => boolean;
+  /** Whether the services contain guests. */
+  readonly guests?: boolean;
   /** How long it takes, ms. */
   readonly takes?: () => number;
 }
@@ -85,6 +87,7 @@ export function bench(
 
   const controller = createServiceController({
     ...UNHINDERED,
+    ...(plan.guests && { canMoveExternally: () => true }),
     config: () => config,
     ledger: ledgerOf(),
     submit: async () => true,
