@@ -51,7 +51,7 @@ it('does not wait for a member that does not answer', async () => {
 
 it('pauses a second copy as soon as it is reported, even if the rest of its service does not run there', async () => {
   const { controller, orders, pass, where } = bench({ nodes: 2, services: [{ name: 'web' }], guests: true });
-  await controller.begin();
+  controller.begin();
   await pass();
   expect(where()).toBe('web@1');
   controller.strayFound('service:web', 2, 'vm:g');
