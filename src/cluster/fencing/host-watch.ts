@@ -39,9 +39,11 @@ export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self:
   const find = (wanted: NodeId): NodeConfig | undefined => nodes.find(({ id }) => id === wanted);
   const addressesOf = (id: NodeId): readonly string[] => find(id)?.addresses.map(({ ip }) => ip) ?? [];
   const devices = find(node)?.fence.flatMap((method) => method.devices) ?? [];
-  const ofDevices = devices.map(({ attributes }) =>
-    canonicalIp(attributes['ip'] ?? attributes['ipaddr'] ?? ''),
-  );
+  const ofDevices = devices.flatMap(({ agent, attributes }) => {
+    const ip = canonicalIp(attributes['ip'] ?? attributes['ipaddr'] ?? '');
+    // Picket never resolves names, so an AMT that is given by name may have any of the node's addresses.
+    return ip ?? (agent.includes('fence_amt') ? addressesOf(node) : []);
+  });
   const shared = new Set([...addressesOf(self), ...ofDevices]);
   return addressesOf(node).filter((ip) => !isLoopback(ip) && !shared.has(ip));
 }

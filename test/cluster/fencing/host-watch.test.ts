@@ -35,3 +35,10 @@ test('an address that the fence device shares with its host is not pinged', () =
   expect(ip).not.toBe('');
   expect(exclusiveAddresses(2, { ...config, nodes }, 1)).toEqual(others);
 });
+
+test('no address is exclusive to a host whose AMT is configured by name', () => {
+  const config = clusterConfig({ nodes: 2, services: [] });
+  const amt = { name: 'amt', agent: 'fence_amt_ws', action: '', attributes: { ip: 'n2' }, timeout: 60_000 };
+  const nodes = config.nodes.map((node) => ({ ...node, fence: [{ name: 'amt', devices: [amt] }] }));
+  expect(exclusiveAddresses(2, { ...config, nodes }, 1)).toEqual([]);
+});
