@@ -207,8 +207,10 @@ export function createGuests(parts: GuestParts): Guests {
       breakOff(job, 'internal error: qemu unexpectedly closed the monitor');
       return;
     }
+    const waits = job.paused && job.manner !== 'post-copy';
+    if (waits) arrive(job, false);
     parts.die(job.guest);
-    arrive(job, false);
+    if (!waits) arrive(job, false);
     if (job.manner === 'post-copy') {
       job.split = true;
       copies.set(keyOf(service, from), {});

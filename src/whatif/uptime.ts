@@ -22,10 +22,13 @@ export interface Downtime {
   readonly to: Millis | undefined;
 }
 
+/** The pause of a live migration is not reported as downtime unless it is longer than this. */
+const HANDOVER_MS: Millis = 1_000;
+
 export function createUptime({ services }: ClusterConfig, world: () => World): Uptime {
   const sizes = new Map(services.map((service) => [service.id, startOrder(service).length]));
   /** Changes of each service, oldest first: is it up from then on? */
-  const changes = new Map<string, { at: Millis; up: boolean }[]>();
+  const changes = new Map<string, { at: Millis; up: boolean; migrated: boolean }[]>();
   const twice = new Set<string>();
 
   /** Nodes that have all of the service. */
@@ -45,9 +48,9 @@ export function createUptime({ services }: ClusterConfig, world: () => World): U
     const up = nodes.length > 0;
     const last = all.at(-1);
     if ((last?.up ?? false) === up) return;
-    // A guest that goes on elsewhere leaves one host and comes to the other at the same instant.
-    if (last?.at === now && all.length > 1) all.pop();
-    else all.push({ at: now, up });
+    const isHandover = last?.migrated === true && now - last.at < HANDOVER_MS;
+    if ((isHandover || last?.at === now) && all.length > 1) all.pop();
+    else all.push({ at: now, up, migrated: !up && world().services.copiesOf(service).length > 0 });
   }
 
   return {

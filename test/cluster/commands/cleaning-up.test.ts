@@ -24,14 +24,7 @@ const typed = ({ steps }: Pick<CommandResult, 'steps'>) => steps?.map(({ command
 /** Somebody has started a second copy on node 2, where a daemon that is started again finds it. */
 async function activeTwice(): Promise<World> {
   const world = await runningCluster(PLAN);
-  // The invariants of the world count no more for what runs there: this is about what comes after the damage.
-  world.power.setMode(2, 'lies');
-  world.services.program(2)({
-    command: { file: '', args: ['start', WEB], env: {}, timeout: 1_000, input: '' },
-    after: (_, act) => act(),
-    exit: () => {},
-    onKill: () => {},
-  });
+  world.services.startManually(WEB, 2);
   world.apply({ kind: 'restart-daemon', node: 2 });
   await world.until('both copies were noticed', () => serviceOn(world, 1, WEB).state === 'error');
   return world;

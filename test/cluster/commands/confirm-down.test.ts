@@ -30,6 +30,8 @@ describe.each(['own', 'other-cluster'] as const)('a node that has key file "%s"'
     await world.until('node 2 waits for node 1', () =>
       (world.host(2).daemon?.status().waits ?? []).some(({ until }) => until === null),
     );
+    // A ping reply arrives before the first heartbeat.
+    await world.run(5_000);
     return world;
   }
 

@@ -1,6 +1,8 @@
 /** What else happens while a node is to reboot: other reboots, operators who change their mind, nodes and views that go. */
+
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/cluster/api/commands.ts';
+import { STABLE_FOR } from '#src/fencing/agents/outages.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
@@ -197,6 +199,8 @@ describe('the last node that is left', () => {
     world.host(1).powerOff();
     await world.run(20_000);
     world.power.setMode(1, 'ok');
+    // A device that has failed must report off for a while before it is believed.
+    await world.run(STABLE_FOR);
     await world.until('all runs there', () =>
       NAMES.every((name) => world.where(`service:${name}`).includes(2)),
     );
