@@ -21,6 +21,22 @@ export function diskImages(xml: string): readonly DiskImage[] {
   });
 }
 
+/**
+ * The qcow2 disks that have a `<backingStore>`, which libvirt uses in place of the backing file in the image's header.
+ * `backing` is empty when the element declares that there is no backing file.
+ */
+export function declaredBackings(
+  xml: string,
+): readonly { target: string; source: string; backing: string }[] {
+  return writableDisks(xml)
+    .filter((node) => find(node, 'driver')[0]?.attributes['type'] === 'qcow2')
+    .filter((node) => find(node, 'backingStore').length > 0)
+    .map((node) => {
+      const { target, source } = diskOf(node);
+      return { target, source, backing: backingOf(node)[0] ?? '' };
+    });
+}
+
 /** Returns `xml` with the disks named in `targets` switched to the images that they have in `reference`. */
 export function withImagesOf(reference: string, xml: string, targets: readonly string[]): string {
   const wanted = new Map(writableDisks(reference).map((node) => [diskOf(node).target, node]));

@@ -85,6 +85,26 @@ export async function findNewerImage(
   return undefined;
 }
 
+/** A qcow2 header has the offset of the backing file's name at byte 8, and the length of the name at byte 16. */
+const SKIPPED_BACKING = `[ "$(head -c 3 -- "$1" 2>/dev/null)" = QFI ] || exit 0
+offset=$(od -An --endian=big -tu8 -j8 -N8 -- "$1") && length=$(od -An --endian=big -tu4 -j16 -N4 -- "$1") || exit 1
+[ $offset -gt 0 ] || exit 0
+name=$(tail -c +$(($offset + 1)) -- "$1" | head -c $length)
+case $name in /*) ;; *) name=$(dirname -- "$1")/$name ;; esac
+[ ! -e "$name" ] || [ "$name" -ef "$2" ] || printf %s "$name"`;
+
+/** Returns the backing file of the qcow2 image `source`, if that file exists and is not `declared`. Never rejects. */
+export async function findSkippedBacking(
+  commands: Pick<Commands, 'run'>,
+  source: string,
+  declared: string,
+  timeout: Millis,
+): Promise<string | Error | undefined> {
+  if (!source.startsWith('/')) return undefined;
+  const name = await runScript(commands, { script: SKIPPED_BACKING, args: [source, declared], timeout });
+  return name === '' ? undefined : name;
+}
+
 function directoryOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/';
 }

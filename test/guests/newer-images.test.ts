@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
+import { whyChainIncomplete } from '#src/cluster/guests/start-check.ts';
 import { findNewerImage, type ImageToStart } from '#src/guests/newer-images.ts';
 import { createCommands } from '#src/host/commands.ts';
 
@@ -54,4 +55,30 @@ test.skipIf(isMissing)('a backing image that was written after its overlay is fo
   const image = { source: overlay, backing: [base], usedAt: 5_000 };
   expect(await search({ base: 20, overlay: 10 }, image)).toMatchObject({ kind: 'backing', newer: base });
   expect(await search({ base: 10, overlay: 20 }, image)).toBeUndefined();
+});
+
+test.skipIf(isMissing)('a backingStore element that omits the previous image prevents a start', async () => {
+  await search({ base: 10, overlay: 20 }, {});
+  const top = `${directory}/top`;
+  execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', '-b', 'overlay', '-F', 'qcow2', top]);
+  const disks = [{ target: 'vda', source: overlay, backing: [base], former: [] }];
+  const ledger = new Map([
+    ['guest-usage:web', { value: { by: 'n1', since: 0, consoles: [], disks } } as never],
+  ]);
+  const store = (file: string): string => `<backingStore type='file'><source file='${file}'/></backingStore>`;
+  const check = (source: string, element: string, format = 'qcow2'): Promise<string | undefined> =>
+    whyChainIncomplete(
+      `<domain><devices><disk type='file'><driver type='${format}'/><source file='${source}'/>${element}<target dev='vda'/></disk></devices></domain>`,
+      { guest: 'web', ledger, commands: createCommands(), timeout: 30_000 },
+    );
+  expect(await check(top, store(base))).toContain(`omits ${overlay}, which is the backing file of ${top}`);
+  expect(await check(top, '<backingStore/>')).toContain(`omits ${overlay}`);
+  expect(await check(top, store(overlay))).toBeUndefined();
+  expect(await check(top, '')).toBeUndefined();
+  expect(await check(top, '<backingStore/>', 'raw')).toBeUndefined();
+  expect(await check(other, '<backingStore/>')).toBeUndefined();
+
+  // A new overlay on an earlier image is how an external snapshot is reverted.
+  execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', '-b', 'base disk', '-F', 'qcow2', top]);
+  expect(await check(top, store(base))).toBeUndefined();
 });

@@ -15,7 +15,7 @@ import { onlyResource } from '#src/resources/migratable.ts';
 import type { GuestCare } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';
 import type { Peers } from './peers.ts';
-import { correctedFile, whyDisksOutdated } from './start-check.ts';
+import { correctedFile, whyChainIncomplete, whyDisksOutdated } from './start-check.ts';
 import type { SyncDeps } from './sync-context.ts';
 import { adoptFromOutdated } from './sync-definition.ts';
 import type { SyncResult } from './sync-guest.ts';
@@ -98,13 +98,9 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
         : undefined;
     const named = file ?? local?.definition ?? '';
     const timeout = Math.min(STORAGE_WAIT, operation.timeout);
-    const why = await whyDisksOutdated({
-      guest,
-      disks: diskImages(corrected ?? named),
-      ledger,
-      commands: ports.commands,
-      timeout,
-    });
+    const definition = corrected ?? named;
+    const check = { guest, disks: diskImages(definition), ledger, commands: ports.commands, timeout };
+    const why = (await whyDisksOutdated(check)) ?? (await whyChainIncomplete(definition, check));
     if (why !== undefined) return why;
     const booted = diskImages(named);
     if (corrected === undefined) return { operation, booted };

@@ -6,8 +6,8 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { type DiskImage, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
-import { findNewerImage, type ImageToStart } from '#src/guests/newer-images.ts';
+import { type DiskImage, declaredBackings, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
+import { findNewerImage, findSkippedBacking, type ImageToStart } from '#src/guests/newer-images.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { supersededDisks } from './sync-rules.ts';
@@ -58,8 +58,31 @@ export async function whyDisksOutdated({
   if (found instanceof Error) return `cannot verify that its disk images are current: ${found.message}`;
   const { kind, target, source, newer } = found;
   return kind === 'overlay'
-    ? `disk ${target} names ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit}, or move the overlay to another directory to discard that data`
-    : `disk ${target} names ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image with ${edit}. Otherwise run: touch ${source}`;
+    ? `disk ${target} names ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit} and remove any backingStore element of the disk, or move the overlay to another directory to discard that data`
+    : `disk ${target} names ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image and its format with ${edit}, and remove any backingStore element of the disk. Otherwise run: touch ${source}`;
+}
+
+/**
+ * An operator who switches a disk to an overlay easily leaves the previous `<backingStore>` in place. The guest would
+ * then run without the data in the images between the two. Returns why it must not start. Never rejects.
+ */
+export async function whyChainIncomplete(
+  definition: string,
+  { guest, ledger, commands, timeout }: Omit<StartCheck, 'disks'>,
+): Promise<string | undefined> {
+  const used = usageRecord(ledger, guest)?.disks ?? [];
+  for (const { target, source, backing } of declaredBackings(definition)) {
+    const last = used.find((disk) => disk.target === target);
+    if (last === undefined || last.source === source) continue;
+    // A backing file that the guest has never used is a deliberate override, for example after the images were moved.
+    if (backing !== '' && !last.backing.includes(backing)) continue;
+    const skipped = await findSkippedBacking(commands, source, backing, timeout);
+    if (skipped instanceof Error)
+      return `cannot verify the backing chain of disk ${target}: ${skipped.message}`;
+    if (skipped !== undefined)
+      return `the backingStore element of disk ${target} omits ${skipped}, which is the backing file of ${source}. Remove that element with virsh edit ${guest}`;
+  }
+  return undefined;
 }
 
 function imageToStart({ target, source }: DiskImage, usage: UsageRecord | undefined): ImageToStart {
