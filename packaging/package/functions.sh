@@ -64,7 +64,10 @@ remove_unit_guards() {
 
 # Runs when another version has replaced this one, before that version reloads systemd and restarts the daemon.
 after_replace() {
-  grep -qs PICKET_GUARD_UNITS /usr/lib/systemd/system/picket.service || remove_unit_guards
+  grep -qs PICKET_GUARD_UNITS /usr/lib/systemd/system/picket.service && return 0
+  # The daemon of this version is still running, and restores the drop-ins unless this file exists.
+  [ ! -d /run/picket ] || : >/run/picket/unit-guards-removed
+  remove_unit_guards
 }
 
 # Compiled code of the programs, which they keep beside them; that of earlier versions would pile up.

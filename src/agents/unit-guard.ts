@@ -15,12 +15,15 @@ export interface UnitGuardDeps {
 
 const UNITS = '/etc/systemd/system';
 const DROP_IN = '50-managed-by-picket.conf';
+/** The package creates this file in the run directory when it removes the drop-ins for a downgrade. */
+const REMOVED_MARKER = 'unit-guards-removed';
 const RELOAD_MS = 90_000;
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Returns a function that brings drop-ins and permits up to date in the background. A failure is retried by the next call. */
 export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => void {
   const { files, commands } = deps.ports;
+  const marker = `${deps.runFolder}/${REMOVED_MARKER}`;
   /** Units that have a permit only because an operator has taken over their service. */
   const released = new Set<string>();
   let wanted: ManagedUnits = new Map();
@@ -56,10 +59,22 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
     return true;
   }
 
+  /** `systemctl revert` and configuration management delete drop-ins. */
+  async function needsRepair(units: ReadonlySet<string>): Promise<boolean> {
+    for (const unit of units) {
+      if ((await files.stat(`${UNITS}/${unit}.d/${DROP_IN}`)) !== undefined) continue;
+      if ((await files.stat(marker)) !== undefined) return false;
+      deps.log.warn({ unit }, 'restoring the deleted drop-in that prevents manual starts of the unit');
+      return true;
+    }
+    return false;
+  }
+
   async function updateDropIns(): Promise<string | undefined> {
     const managed = new Set([...wanted.keys()].filter(isUnitName));
     const key = [...managed].join(' ');
-    if (key === installed) return undefined;
+    if (key === installed && !needsReload && !(await needsRepair(managed))) return undefined;
+    if (installed === undefined) await files.remove(marker);
     // The previous daemon may have exited between writing the drop-ins and the reload.
     needsReload ||= installed === undefined && managed.size > 0;
     const existing = (await files.list(UNITS)).flatMap((name) => /^(.+)\.d$/.exec(name)?.[1] ?? []);

@@ -8,6 +8,7 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -15,6 +16,9 @@ export interface NodeStrays extends StrayWatch {
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
 }
+
+/** How often the drop-ins of the managed units are verified. */
+const VERIFY_MS: Millis = 10_000;
 
 export function createNodeStrays(
   { self, agents, ports, guardUnits }: NodeDeps,
@@ -34,9 +38,15 @@ export function createNodeStrays(
     clock: ports.clock,
   });
   let started = false;
+  let cancelTimer: Cancel | undefined;
 
   function follow(): void {
     if (started) guardUnits?.(managedUnits(services(), agents, membership.agreement.ledger, self.id));
+  }
+
+  function followPeriodically(): void {
+    follow();
+    if (guardUnits !== undefined) cancelTimer = ports.clock.after(VERIFY_MS, followPeriodically);
   }
 
   return {
@@ -46,7 +56,11 @@ export function createNodeStrays(
     start() {
       started = true;
       watch.start();
-      follow();
+      followPeriodically();
+    },
+    stop() {
+      cancelTimer?.();
+      watch.stop();
     },
   };
 }

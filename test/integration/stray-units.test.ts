@@ -108,6 +108,13 @@ describe.skipIf(missing)('a managed unit', () => {
     await hosts.shell('n2', 'picket relocate shop n1');
   });
 
+  test('is protected again after systemctl revert has deleted the drop-in', async () => {
+    expect(await output('n2', 'systemctl revert shop')).toContain('50-managed-by-picket.conf');
+    await expect
+      .poll(() => hosts.shell('n2', 'systemctl show --property=DropInPaths shop'), { timeout: 60_000 })
+      .toContain('50-managed-by-picket.conf');
+  });
+
   test('keeps running through an upgrade from a version without permits, and systemd can restart it', async () => {
     const before = await pidOf('n1', 'shop');
     await hosts.shell(
