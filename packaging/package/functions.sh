@@ -59,6 +59,8 @@ remove_unit_guards() {
     [ -e "$guard" ] || continue
     rm -f "$guard"
     rmdir "${guard%/*}" 2>/dev/null || :
+    unit=$(basename "${guard%/*}" .d)
+    say "$unit is no longer protected from starting on two hosts. Keep it disabled here: systemctl disable $unit"
   done
 }
 
