@@ -223,6 +223,7 @@ describe('a probe', () => {
     expect(await after.probe(WEB)).toEqual({
       state: 'may-run',
       reason: 'process:one running, process:two running, ocf:dummy not-running (No process state file found)',
+      active: true,
     });
     expect(existsSync(bed.path('run/ocf/Dummy-service.web.dummy.state'))).toBe(false);
     expect(bed.events.every((event) => event.type === 'resource' && event.op === 'start')).toBe(true);
