@@ -336,7 +336,11 @@ describe('behind its back', () => {
     const words = expect.stringMatching(
       /^libvirt says that the guest does not run, but a QEMU of its name does/,
     );
-    expect(await monitor(0, { probe: true, timeout: 1_000 })).toEqual({ status: 'unknown', reason: words });
+    expect(await monitor(0, { probe: true, timeout: 1_000 })).toEqual({
+      status: 'unknown',
+      reason: words,
+      alive: true,
+    });
     expect(await stop({ timeout: 1_000 })).toMatchObject({ ok: false, reason: words });
     expect(await start({ timeout: 1_000 })).toMatchObject({ ok: false, reason: words });
     await bed.lab.exec(NODE, ['pkill', '-9', '-F', pidFile]);
