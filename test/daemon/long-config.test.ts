@@ -4,9 +4,10 @@ import { expect, test } from 'vitest';
 import { LONGEST_CONFIG } from '#src/config/size.ts';
 import { installReleased } from '#test/released/install.ts';
 import { createCluster } from './harness.ts';
+import { PATIENT } from './settings.ts';
 
 test('a node of the released version follows a cluster.xml as long as one may be', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: PATIENT });
   installReleased(`${cluster.folder}/released`);
   const released = { picketd: `${cluster.folder}/released/bin/picketd` };
   const [n1, n2] = await Promise.all([cluster.start('n1'), cluster.start('n2', released)]);

@@ -50,6 +50,6 @@ it.skipIf(missing).each([
   const before = here;
   expect(await migrate(attributes)).toEqual({ ok: true });
   expect(await bed.state(before, guest.name)).toBe('shut off (migrated)');
-  expect(await bed.state(here, guest.name)).toBe('running (migrated)');
+  expect(await bed.state(here, guest.name)).toBe('running (unpaused)');
   await guest.ticks();
 });

@@ -22,7 +22,7 @@ test('the target dies at three moments of a migration: the guest stays, and neve
     const killed = await hosts.lab.kill('n2');
     await settledOn(hosts, 'n1', 'n2', killed);
     // Who asks may not hear of it any more, but the libvirts were asked where it executes.
-    const wasThere = (await moved) === 'SUCCESS' || hosts.watch.places('g1').length > before;
+    const wasThere = (await moved) === 'SUCCESS' || hosts.watch.places('g1').slice(before).includes('n2');
     if (wasThere) {
       arrived += 1;
       whole = wait;

@@ -19,6 +19,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
+    scenario: 'bmcs-that-cut-the-power-late',
   },
   {
     name: 'starts-while-lost',
@@ -45,6 +46,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
+    scenario: 'bmcs-that-cut-the-power-late',
   },
   {
     name: 'ping-ignored',

@@ -14,6 +14,7 @@ export const ORDERS: readonly Sabotage[] = [
       },
     ],
     seeds: 40,
+    scenario: 'stop-fails',
   },
   {
     name: 'failed-start-is-stopped',
