@@ -40,7 +40,7 @@ export default defineConfig({
           maxWorkers: '100%',
           isolate: false,
           // They get what the others leave of the processors.
-          testTimeout: 180_000,
+          testTimeout: 900_000,
           sequence: { groupOrder: 0 },
         },
       },

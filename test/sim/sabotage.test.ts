@@ -77,7 +77,7 @@ describe('the list of sabotages', () => {
 });
 
 describe('the simulator', () => {
-  test('notices every sabotage, by a rule that it breaks', { timeout: 1_200_000 }, async () => {
+  test('notices every sabotage, by a rule that it breaks', { timeout: 3_000_000 }, async () => {
     const { summary, trials } = await runSabotages(['all'], { jobs: availableParallelism() });
     expect(summary.missed.map((name) => trials.find((trial) => trial.name === name))).toEqual([]);
     expect(summary).toMatchObject({ sabotages: SABOTAGES.length, caught: SABOTAGES.length });

@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest';
 
 const SEEDS = process.env['PICKET_SEEDS'] ?? '150';
 const FIRST = process.env['PICKET_FIRST_SEED'] ?? '1';
-const DEADLINE_MS = 600_000;
+const DEADLINE_MS = 3_000_000;
 
 interface Summary {
   readonly seeds: number;

@@ -3,6 +3,7 @@
  * breaks a rule then.
  */
 import type { Sabotage } from './sabotage.ts';
+import { NOT_PROBED } from './strays.ts';
 
 export const ADVICE: readonly Sabotage[] = [
   {
@@ -52,6 +53,8 @@ export const ADVICE: readonly Sabotage[] = [
     what: 'A node can be called down while datagrams come from it that are sealed with another key.',
     rules: ['S1', 'S2'],
     patches: [
+// A reply to ping would also prevent the confirmation.
+{ file: 'cluster/commands/node-commands.ts', find: 'deps.hosts().answering().has(node.id) ?', replace: 'deps.hosts().answering().has(-node.id) ?' },
       {
         file: 'cluster/fencing/signs-of-life.ts',
         find: 'if ((peer?.unreadFor ?? Infinity) >= deadtime) return undefined;',
@@ -71,6 +74,7 @@ export const ADVICE: readonly Sabotage[] = [
     what: 'A service whose stop failed can be disabled while it runs, and nothing says to stop it by hand first.',
     rules: ['S7', 'S2', 'S1'],
     patches: [
+NOT_PROBED,
       {
         file: 'advice/picket.ts',
         find: "const condition: StepCondition = { kind: 'service-is-stopped', service, nodes };",

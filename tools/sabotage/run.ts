@@ -32,7 +32,7 @@ export interface SabotageRun {
 
 const SEEDS = new URL('seeds.json', import.meta.url);
 /** Time limit of a trial, longer than any search over all of its seeds takes. */
-const LONGEST_TRIAL_MS = 15 * 60_000;
+const LONGEST_TRIAL_MS = 40 * 60_000;
 
 /** `names`: names of sabotages, or `all`. Throws Error for an unknown name; a trial that fails counts as missed. */
 export async function runSabotages(

@@ -1,5 +1,12 @@
 /** Sabotages of the measures against copies that were started without Picket. */
-import type { Sabotage } from './sabotage.ts';
+import type { Patch, Sabotage } from './sabotage.ts';
+
+/** Turns off the probes of nodes that do not own a service, which would hide other faults. */
+export const NOT_PROBED: Patch = {
+        file: 'cluster/services/stray-watch.ts',
+        find: 'if (resources.length === 0 || epoch === undefined) return;',
+        replace: 'if (resources.length >= 0 || epoch === undefined) return;',
+      };
 
 export const STRAYS: readonly Sabotage[] = [
   {
@@ -7,11 +14,7 @@ export const STRAYS: readonly Sabotage[] = [
     what: 'A node does not report a service that is active on it although another node owns the service.',
     rules: ['S1'],
     patches: [
-      {
-        file: 'cluster/services/stray-watch.ts',
-        find: 'if (resources.length === 0 || epoch === undefined) return;',
-        replace: 'if (resources.length >= 0 || epoch === undefined) return;',
-      },
+      NOT_PROBED,
     ],
     seeds: 1,
     scenario: 'manual-start-is-a-second-copy',
