@@ -210,7 +210,7 @@ describe('a scenario file', () => {
     ],
     [
       simulation('  0s  device node1 dead', '1s end'),
-      '"dead" is none of ok, slow, fails, hangs, wrong-password, does-nothing, reads-on, late, lies, shares-power',
+      '"dead" is none of ok, slow, fails, hangs, wrong-password, does-nothing, reads-on, late, lies, restarts, shares-power',
     ],
     [
       simulation('  0s  cut node1 - node2 on bcn', '1s end'),
