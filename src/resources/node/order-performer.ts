@@ -18,6 +18,9 @@ import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from 
 import { probeTree } from './tree-probe.ts';
 import { startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
 
+/** A start that a cleanup has delayed for longer than this needs the view that ordered it (S3). */
+const PROMPT_START_MS = 1_000;
+
 /** A service on this node. */
 export interface Local {
   readonly id: string;
@@ -163,7 +166,10 @@ export function createPerformer(deps: PerformerDeps): Performer {
     await monitoring.end(service.id);
     const groups: ProcessId[] = [];
     const job = work(service, order, groups);
+    const began = ports.clock.now();
     let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
+    if (result.ok && order.outlivedView && ports.clock.now() - began > PROMPT_START_MS)
+      result = notStopped('the membership changed while the start was waiting for a cleanup');
     if (result.ok)
       result = await startTree(trees, config, job, (root, reason) =>
         recovery.leave(service, order, groups, root, reason),

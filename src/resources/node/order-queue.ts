@@ -48,6 +48,8 @@ export interface Order {
   readonly promise: Promise<OrderResult>;
   readonly resolve: (result: OrderResult) => void;
   state: 'queued' | 'begun' | 'dropped';
+  /** The view in which the order was given ended after the order had begun. */
+  outlivedView?: true;
 }
 
 /** Orders that don't change whether the service runs. */
@@ -135,7 +137,10 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
       if (current?.kind === 'migrate') current.cancel.abort(reason);
     },
     // `mend` is kept: this node recovers its resources whoever is the coordinator.
-    drop: () => dropIf(({ kind }) => !isLook(kind) && kind !== 'mend', 'dropped before it began'),
+    drop: () => {
+      if (current?.state === 'begun') current.outlivedView = true;
+      dropIf(({ kind }) => !isLook(kind) && kind !== 'mend', 'dropped before it began');
+    },
     busy: () => [current, ...queue].some((order) => order !== undefined && !WHILE_IT_RUNS.has(order.kind)),
     idle: () => current === undefined && queue.length === 0,
   };
