@@ -18,9 +18,6 @@ import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from 
 import { probeTree } from './tree-probe.ts';
 import { startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
 
-/** A start that a cleanup has delayed for longer than this needs the view that ordered it (S3). */
-const PROMPT_START_MS = 1_000;
-
 /** A service on this node. */
 export interface Local {
   readonly id: string;
@@ -159,17 +156,26 @@ export function createPerformer(deps: PerformerDeps): Performer {
         service.id,
         startOrder(config).map(({ id }) => id),
       );
-    const isRepeated = service.phase === 'running';
+    const { phase, active } = service;
+    const isRepeated = phase === 'running';
     step(service, 'start');
     service.active = config;
     resetSubtrees(service.subtrees);
     await monitoring.end(service.id);
     const groups: ProcessId[] = [];
     const job = work(service, order, groups);
-    const began = ports.clock.now();
     let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
-    if (result.ok && order.outlivedView && ports.clock.now() - began > PROMPT_START_MS)
-      result = notStopped('the membership changed while the start was waiting for a cleanup');
+    // The cleanup can take as long as a stop, and the first resource may only start in the view that ordered it (S3).
+    if (result.ok && !isRepeated && order.outlivedView) {
+      Object.assign(service, { phase, active });
+      journal.done(order.id, undefined);
+      return {
+        ok: false,
+        reason: 'the membership changed before the start',
+        stopNeeded: false,
+        dropped: true,
+      };
+    }
     if (result.ok)
       result = await startTree(trees, config, job, (root, reason) =>
         recovery.leave(service, order, groups, root, reason),

@@ -70,6 +70,21 @@ describe('a start', () => {
     expect(await local.probe(WEB)).toMatchObject({ state: 'may-run', partlyRuns: true });
   });
 
+  it('starts nothing if the view ends during the probe, and can be repeated', async () => {
+    const [probing, proceed] = [bed.path('probing'), bed.path('proceed')];
+    const wait = `[ ! -e ${probing} ] || { touch ${probing}.seen; until [ -e ${proceed} ]; do sleep 0.01; done; }`;
+    const local = await daemon(web(script('server', wait)));
+    writeFileSync(probing, '');
+    const start = local.start(WEB);
+    await until('the probe runs', () => existsSync(`${probing}.seen`));
+    local.dropQueued();
+    writeFileSync(proceed, '');
+    expect(await start).toMatchObject({ ok: false, dropped: true, stopNeeded: false });
+    expect(local.localState(WEB)).toBe('stopped');
+    expect(await local.start(WEB)).toEqual({ ok: true });
+    expect(bed.lines('order')).toEqual(['+server']);
+  });
+
   it('stops nothing when it is repeated', async () => {
     const local = await daemon(web(script('server')));
     await local.start(WEB);
