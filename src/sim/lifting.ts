@@ -19,7 +19,22 @@ export function liftDirectives(world: World): void {
   const commands = status === undefined || status.view === null ? [] : standing(status);
   if (commands.length > 0) world.lifting();
   for (const command of commands) void daemon?.restrict(command);
+  if (status !== undefined) fenceWithdrawn(world, status);
   letIn(world);
+}
+
+const ADVISED_FENCE = /picket fence (\S+) --reboot/g;
+
+/** After its reset was canceled, a withdrawn node blocks a file system on older kernels until an operator fences it. */
+function fenceWithdrawn(world: World, { waits, nodes }: StatusDocument): void {
+  for (const { ends } of waits.filter(({ what }) => what.includes('GFS2 has withdrawn'))) {
+    for (const [, name] of ends.matchAll(ADVISED_FENCE)) {
+      const target = nodes.find((one) => one.name === name && one.reboot === undefined);
+      const other = nodes.find((one) => one.name !== name && one.standing === 'member');
+      if (target === undefined || other === undefined) continue;
+      world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
+    }
+  }
 }
 
 function standing({ locked, maintenance, nodes }: StatusDocument): readonly RestrictCommand[] {

@@ -94,7 +94,7 @@ function endOf(
 ): string {
   if (cannotReplay.length > 0) {
     const commands = withdrawn.map((node) => commandLine(picket('fence', nodeName(node), '--reboot')));
-    return `${withdrawn.map(nodeName).join(', ')} is fenced; to do that now, run ${commands.join(' and ')}`;
+    return `${withdrawn.map(nodeName).join(', ')} is fenced; to do that now, run ${commands.join(' and ')} on another node`;
   }
   return evicted.length > 0
     ? `${evicted.map(nodeName).join(', ')} has been rebooted: the others went on without it`
