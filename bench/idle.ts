@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { prepareCluster } from '#src/cli/demo/cluster.ts';
+import { prepareCluster } from '#src/apps/cli/demo/cluster.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { followEvents } from '#test/lab/control.ts';

@@ -44,7 +44,9 @@ const ROWS: readonly Row[] = [
   { ...ONE, picket: { name: 'watchdog', agent: 'fence_ipmi', isLighter: true, feedsBmc: true } },
   {
     picket: { name: 'hundred', agent: 'fence_ipmilan' },
-    ...{ services: 100, time: 'fencedToAllStarted', peers: [pacemaker] },
+    services: 100,
+    time: 'fencedToAllStarted',
+    peers: [pacemaker],
   },
 ];
 

@@ -2,8 +2,8 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Cluster, prepareCluster } from '#src/cli/demo/cluster.ts';
-import { createControlClient } from '#src/control/client.ts';
+import { createControlClient } from '#src/api/client.ts';
+import { type Cluster, prepareCluster } from '#src/apps/cli/demo/cluster.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';

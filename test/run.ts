@@ -36,7 +36,7 @@ interface Step {
 const STEPS: readonly Step[] = [
   { name: 'form (biome)', command: ['biome', 'check', '--error-on-warnings'] },
   { name: 'types (tsc)', command: ['tsc', '--noEmit', '-p', '.'] },
-  { name: 'types of the web page (tsc)', command: ['tsc', '--noEmit', '-p', 'src/web/page'] },
+  { name: 'types of the web page (tsc)', command: ['tsc', '--noEmit', '-p', 'src/apps/web/page'] },
   { name: 'types of its browser tests (tsc)', command: ['tsc', '--noEmit', '-p', 'test/vm/browser'] },
   { name: 'promises (oxlint)', command: ['oxlint', '--type-aware', 'src', 'test', 'bench', 'tools'] },
   { name: 'dead code (knip)', command: ['knip', '--no-progress'] },

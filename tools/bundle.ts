@@ -30,19 +30,19 @@ rmSync(folder, { recursive: true, force: true });
 const { metafile } = await build({
   absWorkingDir: ROOT,
   entryPoints: {
-    picketd: 'src/daemon/picketd.ts',
-    'config-thread': 'src/daemon/config-thread.ts',
-    'status-server': 'src/daemon/status-server.ts',
-    'picket-witness': 'src/witness/picket-witness.ts',
-    'picket-web': 'src/web/picket-web.ts',
-    picket: 'src/cli/picket.ts',
-    clusvcadm: 'src/cli/clusvcadm.ts',
-    clustat: 'src/cli/clustat.ts',
-    fence_node: 'src/cli/fence_node.ts',
-    'fence-demo': 'src/cli/demo/fence-demo.ts',
-    'clear-demo': 'src/cli/demo/clear-demo.ts',
-    'drbd-fence-peer': 'src/cli/drbd-fence-peer.ts',
-    'drbd-unfence-peer': 'src/cli/drbd-unfence-peer.ts',
+    picketd: 'src/apps/daemon/picketd.ts',
+    'config-thread': 'src/apps/daemon/config-thread.ts',
+    'status-server': 'src/apps/daemon/status-server.ts',
+    'picket-witness': 'src/apps/witness/picket-witness.ts',
+    'picket-web': 'src/apps/web/picket-web.ts',
+    picket: 'src/apps/cli/picket.ts',
+    clusvcadm: 'src/apps/cli/clusvcadm.ts',
+    clustat: 'src/apps/cli/clustat.ts',
+    fence_node: 'src/apps/cli/fence_node.ts',
+    'fence-demo': 'src/apps/cli/demo/fence-demo.ts',
+    'clear-demo': 'src/apps/cli/demo/clear-demo.ts',
+    'drbd-fence-peer': 'src/apps/cli/drbd-fence-peer.ts',
+    'drbd-unfence-peer': 'src/apps/cli/drbd-unfence-peer.ts',
   },
   outdir: folder,
   outExtension: { '.js': '.mjs' },
@@ -64,7 +64,7 @@ const { metafile } = await build({
 
 // Browsers get the page's files as they are.
 const isSent = (path: string): boolean => !path.endsWith('.json');
-cpSync(`${ROOT}/src/web/page`, `${folder}/page`, { recursive: true, filter: isSent });
+cpSync(`${ROOT}/src/apps/web/page`, `${folder}/page`, { recursive: true, filter: isSent });
 
 // The bundle holds code of these packages, whose licences ask to go along.
 const packages = Object.keys(metafile.inputs).map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);

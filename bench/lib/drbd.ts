@@ -1,6 +1,6 @@
 /** What bench:drbd measures: each function is one measurement, in ms of the machine's clock. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Events } from '#test/lab/control.ts';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';

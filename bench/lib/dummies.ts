@@ -1,5 +1,5 @@
 /** Services of ocf:heartbeat:Dummy, half of them at home on each node, and what becomes of them when one node dies. */
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { SURVIVOR, VICTIM } from './services.ts';
 import type { Stage } from './stage.ts';

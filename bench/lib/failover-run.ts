@@ -1,5 +1,5 @@
 /** One failover, measured and checked: nothing may start before the fence has been confirmed. */
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Events } from '#test/lab/control.ts';
 import { until } from '#test/lab/until.ts';
 import { type AgentCall, agentCalls, SURVIVOR, starts, VICTIM } from './services.ts';

@@ -1,6 +1,6 @@
 /** Where a failover is measured: two real daemons, the services on the victim, and a fence agent whose time is stamped. */
 import { join } from 'node:path';
-import { prepareCluster } from '#src/cli/demo/cluster.ts';
+import { prepareCluster } from '#src/apps/cli/demo/cluster.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type Events, followEvents } from '#test/lab/control.ts';

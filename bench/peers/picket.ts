@@ -1,5 +1,5 @@
 /** Picket as a contender, from its package. */
-import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import { failoverDomain, lastOutput, picketd, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
@@ -42,7 +42,10 @@ export function picketContender({
     await equipHosts(made, (node) => `exec ${picketd(made, node, home)} ${watchdog(node)}`);
     await writeKey(made);
     await writeCluster(made, {
-      ...{ name: 'bench', timing: timing(TIMES), rm: rm(services, isLighter), fence: { agent } },
+      name: 'bench',
+      timing: timing(TIMES),
+      rm: rm(services, isLighter),
+      fence: { agent },
       ...(feedsBmc && { watchdogMs: WATCHDOG_MS }),
     });
     if (isLighter && !feedsBmc) await fenceEach(made, home);
@@ -65,7 +68,8 @@ export function picketContender({
       const told = (name: string, since: number): Promise<ClusterEvent> =>
         eventOf(hosts, otherThan(hosts, holder), name, since);
       return {
-        ...{ lab: hosts, holder },
+        lab: hosts,
+        holder,
         confirmed: async (since) => (await told('fence.succeeded', since)).at,
         verdict: async (since) => ({
           at: (await told('peer.dead', since)).at,

@@ -1,13 +1,13 @@
 /** Carries orders, reports and operators' commands between the coordinator and the members, this node included. */
 
+import type { CommandResult } from '#src/api/types/commands.ts';
 import {
   type ClusterRpc,
   type FenceOrder,
   FORWARD_MS,
   type ReportRequest,
-} from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import { isMemberQuestion, type MemberQuestion } from '#src/cluster/api/member-questions.ts';
+} from '#src/cluster/base/cluster-rpc.ts';
+import { isMemberQuestion, type MemberQuestion } from '#src/cluster/base/member-questions.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 

@@ -1,6 +1,6 @@
 /** Leaving the cluster: the services move away, all members record the departure, and only then the node goes. */
 
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';

@@ -8,7 +8,7 @@ import type {
   FenceCommand,
   FenceTestCommand,
   ServiceCommand,
-} from '#src/cluster/api/commands.ts';
+} from '#src/api/types/commands.ts';
 import type { DirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import type { RebootStep } from '#src/cluster/commands/reboot-commands.ts';
 import type { DrbdClaim } from '#src/cluster/drbd/claims.ts';

@@ -5,7 +5,7 @@ import {
   type MemberQuestion,
   REPORT_QUESTION,
   USE_DATA_QUESTION,
-} from '#src/cluster/api/member-questions.ts';
+} from '#src/cluster/base/member-questions.ts';
 import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 import type { GuestManager } from '#src/cluster/guests/manager.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';

@@ -1,8 +1,8 @@
 /** Monitors of this node beside its duties: peers, links, health checks, and fence devices that it may need. */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { EventFields, EventLog } from '#src/cluster/api/event-log.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier, type NotifierDeps } from '#src/cluster/events/notifier.ts';
 import { peerEvent } from '#src/cluster/events/peer-events.ts';
@@ -121,7 +121,11 @@ export function createWatches(deps: WatchesDeps): Watches {
   const ledger = (): Ledger => deps.membership().agreement.ledger;
   const epoch = (): Epoch | undefined => deps.membership().agreement.activeView?.epoch;
   const devices = createDeviceWatch({
-    ...{ self, config, catalog: deps.catalog, ports, emit },
+    self,
+    config,
+    catalog: deps.catalog,
+    ports,
+    emit,
     beingFenced: (node) => nodeRecord(ledger(), node).standing === 'lost',
     alive: (node) => {
       const peer = deps
@@ -135,7 +139,10 @@ export function createWatches(deps: WatchesDeps): Watches {
     changed: () => deviceFacts.follow(),
   });
   const deviceFacts = createPublisher({
-    ...{ key: devicesKey(self), epoch, tell, clock },
+    key: devicesKey(self),
+    epoch,
+    tell,
+    clock,
     fact() {
       const faults = devices.faults();
       return faults && devicesRecord(faults, devices.slowMs());
@@ -144,7 +151,10 @@ export function createWatches(deps: WatchesDeps): Watches {
       slowDevice(ledger(), self) === slowMs && sameFaults(faults, deviceFaults(ledger(), self)),
   });
   const readiness = createPublisher({
-    ...{ key: readinessKey(self), epoch, tell, clock },
+    key: readinessKey(self),
+    epoch,
+    tell,
+    clock,
     fact: () => {
       const found = deps.copies.unready();
       return found.size === 0 ? undefined : readinessRecord(deps.boot, found);
@@ -152,7 +162,11 @@ export function createWatches(deps: WatchesDeps): Watches {
     isStored: (mine) => isToldNow(ledger(), self, mine),
   });
   const notifier = createNotifier({
-    ...{ config, events: deps.events, emit, ports, nodeName: nodeName(self) },
+    config,
+    events: deps.events,
+    emit,
+    ports,
+    nodeName: nodeName(self),
     isCoordinator: () => deps.membership().agreement.isCoordinator,
   });
   const carrier = (link: number): boolean | undefined => {
@@ -213,7 +227,9 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   const confirmed = (): Promise<void> | undefined => deps.membership().stallCheck.confirmed();
   const unfence = createUnfenceController({
-    ...{ nodeName: nodeName(self), boot: deps.boot, emit },
+    nodeName: nodeName(self),
+    boot: deps.boot,
+    emit,
     devices: () => config().nodes.find(({ id }) => id === self)?.unfence ?? [],
     mayRun: () => epoch() !== undefined && deps.quorate(),
     ports: {
@@ -230,7 +246,10 @@ export function createWatches(deps: WatchesDeps): Watches {
   const isHeard = (node: NodeId): boolean =>
     (deps.membership().peer(node)?.silentFor ?? Infinity) < config().heartbeat.deadtime;
   const hosts = createHostWatch({
-    ...{ self, config, commands: ports.commands, clock },
+    self,
+    config,
+    commands: ports.commands,
+    clock,
     // Of one that left, or was fenced, nobody waits for the power to go.
     isMissed: (node) =>
       !isHeard(node) && (epoch() === undefined || nodeRecord(ledger(), node).standing === 'lost'),
@@ -248,7 +267,11 @@ export function createWatches(deps: WatchesDeps): Watches {
   });
   const agents = { ...ports, catalog: deps.catalog };
   const powerUp = createPowerUp({
-    ...{ self, config, ledger, emit, clock },
+    self,
+    config,
+    ledger,
+    emit,
+    clock,
     decision: () => deps.membership().waiting.decision,
     minority() {
       const { agreement, state } = deps.membership();
@@ -266,7 +289,10 @@ export function createWatches(deps: WatchesDeps): Watches {
   });
 
   const lifeSign = createLifeSign({
-    ...{ files: ports.files, path: `${deps.runFolder}/alive`, boot: deps.boot, clock },
+    files: ports.files,
+    path: `${deps.runFolder}/alive`,
+    boot: deps.boot,
+    clock,
     mayAct() {
       // With a witness only a watchdog makes the next daemon hurry.
       const { quorum, watchdog } = config();

@@ -2,7 +2,7 @@
  * `picket doctor` on the daemons' side: every member tells how it and its host are. Any member may be asked. What is
  * wrong with all that is judged by the command line.
  */
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
+
 import type {
   ClockDifference,
   DoctorControl,
@@ -10,10 +10,11 @@ import type {
   KeyFacts,
   MemberLook,
   StrayCopy,
-} from '#src/cluster/api/doctor.ts';
-import { DOCTOR_QUESTION } from '#src/cluster/api/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+} from '#src/api/types/doctor.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { DOCTOR_QUESTION } from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { guestsOf } from '#src/config/guests.ts';

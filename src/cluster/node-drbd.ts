@@ -1,7 +1,7 @@
 /** Creates the controller for DRBD's calls from the parts of a node. */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import {
   createDrbdController,
   type DrbdController,

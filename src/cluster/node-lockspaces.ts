@@ -1,7 +1,7 @@
 /** Connects the lockspaces of this node's kernel with the coordinator, which may be this node itself. */
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import { LOCKSPACES_QUESTION } from '#src/cluster/api/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { LOCKSPACES_QUESTION } from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { createLockspaceKeeper, type LockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
 import {
@@ -76,8 +76,14 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
   const keeper =
     lockManager &&
     createLockspaceKeeper({
-      ...{ self: node.self.id, boot: node.incarnation.boot, config, lockManager, files, clock },
-      ...{ runFolder: node.runFolder, log: node.log },
+      self: node.self.id,
+      boot: node.incarnation.boot,
+      config,
+      lockManager,
+      files,
+      clock,
+      runFolder: node.runFolder,
+      log: node.log,
       isNeeded,
       epoch: () => agreement().activeView?.epoch,
       confirmed,
@@ -190,7 +196,10 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
         clock,
       });
       rounds = createLockspaceRounds({
-        ...{ view, order, absent, clock },
+        view,
+        order,
+        absent,
+        clock,
         mayDecide: () => decisionsBlocked() === undefined,
         off: () => standing('fenced'),
         left: () => boots(standing('left')),

@@ -1,6 +1,6 @@
 /** Services of one node, as its daemon runs them: the engine of src/resources with this node's names and folders. */
 
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';

@@ -1,7 +1,7 @@
 /** Gathers the status of a running node from the node's parts; status/builder.ts makes the document. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { EventLog } from '#src/cluster/api/event-log.ts';
-import type { DegradedStatus, StatusDocument, Wait, Warning } from '#src/cluster/api/status.ts';
+import type { DegradedStatus, StatusDocument, Wait, Warning } from '#src/api/types/status.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { DrbdController } from '#src/cluster/drbd/controller.ts';

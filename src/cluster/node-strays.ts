@@ -1,7 +1,7 @@
 /** Keeps services from running on this node without Picket: systemd refuses manual starts, and a watch finds the rest. */
 import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';

@@ -3,10 +3,10 @@
  * and operators reach all of it through ClusterControl.
  */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { ClusterControl } from '#src/cluster/api/commands.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { StatusDocument, Warning } from '#src/cluster/api/status.ts';
+import type { ClusterControl } from '#src/api/types/commands.ts';
+import type { StatusDocument, Warning } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands, type DirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import type { CommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import { createForwardedCommands, type ForwardedCommands } from '#src/cluster/commands/forwarded.ts';
@@ -135,7 +135,8 @@ export class Node implements ClusterControl {
       ...(deps.readHeartbeat && { readHeartbeat: deps.readHeartbeat }),
       store: deps.store,
       initial: deps.initial,
-      ...{ ports, log },
+      ports,
+      log,
       delegate: {
         report: () => this.#fences.afterAgents(() => this.#orderExecutor.report()),
         ...quorumDelegate(() => this.#quorum),
@@ -163,7 +164,10 @@ export class Node implements ClusterControl {
       nodeName: (id: NodeId) => this.#nodeName(id),
       leaving: () => this.#departure.leaving,
       lockspaces: () => this.#lockspaces,
-      ...{ clock, log, operators: () => this.#operators, hosts: () => this.#watches.hosts },
+      clock,
+      log,
+      operators: () => this.#operators,
+      hosts: () => this.#watches.hosts,
     };
     this.#rpc = createClusterRpc({
       ...parts,
@@ -187,7 +191,11 @@ export class Node implements ClusterControl {
     );
     this.#fences = fenceAgentRunsOf({ ...parts, node: deps, liveness: (id) => this.#watches.liveness(id) });
     this.#orderExecutor = createOrderExecutor({
-      ...{ self: self.id, boot: incarnation.boot, local: this.#local, clock, log },
+      self: self.id,
+      boot: incarnation.boot,
+      local: this.#local,
+      clock,
+      log,
       agreement: () => this.#membership.agreement,
       services: () => this.#config.services.map((service) => service.id),
       target: (id) => migrationTarget(this.#config, id),
@@ -202,8 +210,13 @@ export class Node implements ClusterControl {
     });
     this.#quorum = createQuorumController({
       ...parts,
-      ...{ self: this.#self, keys: deps.keys, local: this.#local, ports, runFolder: deps.runFolder },
-      ...{ tell: (report) => this.#rpc.tell(report), emit: (event) => deps.events.emit(event) },
+      self: this.#self,
+      keys: deps.keys,
+      local: this.#local,
+      ports,
+      runFolder: deps.runFolder,
+      tell: (report) => this.#rpc.tell(report),
+      emit: (event) => deps.events.emit(event),
     });
     this.#maintenance = createMaintenance({
       ...parts,
@@ -217,26 +230,45 @@ export class Node implements ClusterControl {
     const { forward } = this.#rpc;
     this.#operators = createNodeCommands({ ...parts, self: self.id, forward, ports: { ...ports, log } });
     this.#restrict = createDirectiveCommands({
-      ...{ ...parts, self: this.#self, forward, reboot: deps.reboot, loops: () => this.#watches.loops },
+      ...parts,
+      self: this.#self,
+      forward,
+      reboot: deps.reboot,
+      loops: () => this.#watches.loops,
     });
     this.drbd = createNodeDrbd({
       groundwork: this.#local.groundwork,
       rpc: () => this.#rpc,
-      ...{ ...parts, node: deps, forward, quorum: () => this.#quorum, watches: () => this.#watches },
-      ...{ changeWithin: this.#changes.next, fenceTimes: this.#fenceTimes },
+      ...parts,
+      node: deps,
+      forward,
+      quorum: () => this.#quorum,
+      watches: () => this.#watches,
+      changeWithin: this.#changes.next,
+      fenceTimes: this.#fenceTimes,
     });
     this.#lockspaces = createNodeLockspaces({
-      ...{ ...parts, node: deps, rpc: () => this.#rpc, changed: this.#changes.wake },
+      ...parts,
+      node: deps,
+      rpc: () => this.#rpc,
+      changed: this.#changes.wake,
       recordLeavers: () => this.#departure.recordLeavers(),
     });
     this.guests = createGuestManager({
-      ...{ ...parts, node: deps, rpc: () => this.#rpc, orderExecutor: () => this.#orderExecutor },
-      ...{ configManager: () => this.#configManager, tests: () => this.#watches.tests },
+      ...parts,
+      node: deps,
+      rpc: () => this.#rpc,
+      orderExecutor: () => this.#orderExecutor,
+      configManager: () => this.#configManager,
+      tests: () => this.#watches.tests,
       warn: (about, warning) => this.warn(about, warning),
     });
     const strays = createNodeStrays(deps, this.#local, this.#configManager, this.#membership, this.#rpc);
     this.doctor = createNodeDoctor({
-      ...{ ...parts, node: deps, rpc: () => this.#rpc, status: () => this.status() },
+      ...parts,
+      node: deps,
+      rpc: () => this.#rpc,
+      status: () => this.status(),
       configManager: this.#configManager,
       findStrays: (limit) => strays.scan(limit),
     });
@@ -247,9 +279,17 @@ export class Node implements ClusterControl {
     this.#departure = createDeparture({ ...parts, ...leaver });
     const { catalog, dmiFolder, runFolder, events } = deps;
     this.#watches = createWatches({
-      ...{ ...parts, self: self.id, boot: incarnation.boot, rpc: () => this.#rpc },
+      ...parts,
+      self: self.id,
+      boot: incarnation.boot,
+      rpc: () => this.#rpc,
       copies: this.drbd.copies,
-      ...{ catalog, dmiFolder, runFolder, events, strays, ports: { ...ports, log } },
+      catalog,
+      dmiFolder,
+      runFolder,
+      events,
+      strays,
+      ports: { ...ports, log },
       redact: this.#configManager.redact,
       ownWarnings: () => [...this.#warnings.values(), ...this.#configManager.warnings()],
       quorate: () => this.#quorum.now().quorate,
@@ -310,15 +350,27 @@ export class Node implements ClusterControl {
 
   status(): StatusDocument {
     return nodeStatus({
-      ...{ version: this.#deps.version, self: this.#self, config: this.#config, agents: this.#deps.agents },
+      version: this.#deps.version,
+      self: this.#self,
+      config: this.#config,
+      agents: this.#deps.agents,
       events: this.#deps.events,
-      ...{ membership: this.#membership, coordinator: this.#coordinator, quorum: this.#quorum },
+      membership: this.#membership,
+      coordinator: this.#coordinator,
+      quorum: this.#quorum,
       commands: [this.#serviceCommands, this.#forwarded, this.guests].flatMap((one) => one?.waits() ?? []),
-      ...{ startedAt: this.#startedAt, clock: this.#deps.ports.clock, departure: this.#departure },
-      ...{ configManager: this.#configManager, drbd: this.drbd, lockspaces: this.#lockspaces },
-      ...{ watches: this.#watches, migrations: this.#migrations, fenceTimes: this.#fenceTimes },
+      startedAt: this.#startedAt,
+      clock: this.#deps.ports.clock,
+      departure: this.#departure,
+      configManager: this.#configManager,
+      drbd: this.drbd,
+      lockspaces: this.#lockspaces,
+      watches: this.#watches,
+      migrations: this.#migrations,
+      fenceTimes: this.#fenceTimes,
       warnings: [...this.#warnings.values(), ...this.#local.warnings().map(plain)],
-      ...{ degraded: this.#local.degraded(), viewEndedAt: this.#viewEndedAt },
+      degraded: this.#local.degraded(),
+      viewEndedAt: this.#viewEndedAt,
     });
   }
 
@@ -374,8 +426,12 @@ export class Node implements ClusterControl {
 
   #merge(input: MergeInput): Ledger {
     this.#merged = mergeReports(input, {
-      ...{ self: this.#self.id, config: this.#config, membership: this.#membership },
-      ...{ quorum: this.#quorum, operators: this.#operators, clock: this.#deps.ports.clock },
+      self: this.#self.id,
+      config: this.#config,
+      membership: this.#membership,
+      quorum: this.#quorum,
+      operators: this.#operators,
+      clock: this.#deps.ports.clock,
       nodeName: (id) => this.#nodeName(id),
     });
     return this.#merged.ledger;
@@ -392,11 +448,22 @@ export class Node implements ClusterControl {
 
   #coordinate(view: View): void {
     const { coordinator, serviceCommands } = coordinate(view, {
-      ...{ node: this.#deps, self: this.#self.id, config: () => this.#config, rpc: this.#rpc },
-      ...{ configManager: this.#configManager, membership: this.#membership, quorum: this.#quorum },
-      ...{ operators: this.#operators, departure: this.#departure, watches: this.#watches },
-      ...{ migrations: this.#migrations, merged: this.#merged, ledgerBeforeDoubt: this.#ledgerBeforeDoubt },
-      ...{ agentsGone: this.#fences.agentsGone, fenceTimes: this.#fenceTimes, lockspaces: this.#lockspaces },
+      node: this.#deps,
+      self: this.#self.id,
+      config: () => this.#config,
+      rpc: this.#rpc,
+      configManager: this.#configManager,
+      membership: this.#membership,
+      quorum: this.#quorum,
+      operators: this.#operators,
+      departure: this.#departure,
+      watches: this.#watches,
+      migrations: this.#migrations,
+      merged: this.#merged,
+      ledgerBeforeDoubt: this.#ledgerBeforeDoubt,
+      agentsGone: this.#fences.agentsGone,
+      fenceTimes: this.#fenceTimes,
+      lockspaces: this.#lockspaces,
       nodeName: (id) => this.#nodeName(id),
       changed: () => this.#ledgerChanged(),
     });

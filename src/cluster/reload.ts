@@ -1,8 +1,8 @@
 /** Maintenance of a running daemon: new settings, new keys, a restart of the daemon itself. */
 
-import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/cluster/api/commands.ts';
-import { type Configuration, nameOf } from '#src/cluster/api/configuration.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/commands.ts';
+import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';

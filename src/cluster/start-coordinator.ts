@@ -1,7 +1,7 @@
 /** Creates the parts of a coordinator for one view: for services and fences, operators' commands, and configuration. */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CommandDispatcher, createCommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
@@ -90,12 +90,20 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
     quorate: () => quorum.verdict(view).quorate,
   });
   const coordinator: Coordinator = createCoordinator({
-    ...{ self, view, config, log, changed, configuration: configCoordinator },
+    self,
+    view,
+    config,
+    log,
+    changed,
+    configuration: configCoordinator,
     ledger: agreement.ledger,
     ledgerBeforeDoubt: parts.ledgerBeforeDoubt,
     ledgerBeforeReports: parts.merged.before,
     doubts: parts.merged.doubts,
-    ...{ membership, quorum, rpc, agents: parts.node.agents },
+    membership,
+    quorum,
+    rpc,
+    agents: parts.node.agents,
     submit,
     perform: async (node, service, operation, target) => {
       // Resources that the service needs may not be free yet, also when it is started again in its place.

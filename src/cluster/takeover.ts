@@ -88,8 +88,14 @@ function rehearseLoss({ config, ledger, view, self, peer }: Takeover, now: Milli
   mergeView(
     { epoch: view.epoch, members, acceptances, startUp: false },
     {
-      ...{ config, now, mayFence: true, confirmedDown: new Map(), nodeName: String },
-      ...{ whyFenced: none, heard: none, held: () => false },
+      config,
+      now,
+      mayFence: true,
+      confirmedDown: new Map(),
+      nodeName: String,
+      whyFenced: none,
+      heard: none,
+      held: () => false,
     },
   );
   const { place } = raceTurn({

@@ -154,7 +154,14 @@ function removal(service: ServiceConfig, used: ReadonlySet<string>): ServiceDelt
 }
 
 const BLANK: Omit<ServiceDelta, 'service' | 'change'> = {
-  ...{ stop: [], start: [], reconfigure: [], added: [], removed: [], moved: [], changed: [], settings: [] },
+  stop: [],
+  start: [],
+  reconfigure: [],
+  added: [],
+  removed: [],
+  moved: [],
+  changed: [],
+  settings: [],
   leftAlone: false,
 };
 

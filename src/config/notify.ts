@@ -1,9 +1,9 @@
 /** `<notify>`: programs to run and addresses to call when something happens. */
 
+import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { expectNoChildren } from './children.ts';
-import { EVENT_NAMES } from './events/catalogue.ts';
 import { NOTIFY } from './grammar/notify.ts';
 import type { NotifyConfig } from './model.ts';
 import type { Problems } from './problems.ts';

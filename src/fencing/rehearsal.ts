@@ -15,8 +15,13 @@ const METADATA: AgentMetadata = {
   parameters: new Map(),
 };
 const REQUEST: FenceRequest = {
-  ...{ id: NAME, target: { id: 0, name: NAME }, methods: [{ name: NAME, devices: [DEVICE] }] },
-  ...{ action: 'configured', delay: 0, delayWhy: '', precheck: 'none' },
+  id: NAME,
+  target: { id: 0, name: NAME },
+  methods: [{ name: NAME, devices: [DEVICE] }],
+  action: 'configured',
+  delay: 0,
+  delayWhy: '',
+  precheck: 'none',
   permit: async () => undefined,
   announce: async () => true,
 };

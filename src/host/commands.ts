@@ -26,8 +26,13 @@ type Cut = 'timed-out' | 'cancelled';
 export function createCommands(): Commands {
   const spares = createSpareShells();
   return {
-    ...{ follow, dial, alive: processAlive, groupAlive, signalGroup },
-    ...{ prepare: spares.prepare, dismiss: spares.dismiss },
+    follow,
+    dial,
+    alive: processAlive,
+    groupAlive,
+    signalGroup,
+    prepare: spares.prepare,
+    dismiss: spares.dismiss,
     run: (command, cancel) => run(spares, command, cancel),
     launch: (spec, exited) => launch(spares, spec, exited),
   };

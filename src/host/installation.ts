@@ -7,9 +7,9 @@ const HAS_SOURCES = HERE.endsWith('.ts');
 /** The bundle's programs, seen from this module: what several of them share is in a folder below theirs. */
 const BUNDLE = /\/chunks\/[^/]*$/.test(HERE) ? '../' : './';
 
-/** Path of the file that node runs for `path` below src, such as `daemon/picketd`. */
+/** Path of the file that node runs for `path` below src/apps, such as `daemon/picketd`. */
 export function programFile(path: string): string {
-  const file = HAS_SOURCES ? `../${path}.ts` : `${BUNDLE}${basename(path)}.mjs`;
+  const file = HAS_SOURCES ? `../apps/${path}.ts` : `${BUNDLE}${basename(path)}.mjs`;
   return fileURLToPath(new URL(file, HERE));
 }
 
@@ -20,5 +20,5 @@ export function commandFile(name: string): string {
 
 /** Folder of the files that picket-web sends to browsers. */
 export function pageFolder(): string {
-  return fileURLToPath(new URL(HAS_SOURCES ? '../web/page' : `${BUNDLE}page`, HERE));
+  return fileURLToPath(new URL(HAS_SOURCES ? '../apps/web/page' : `${BUNDLE}page`, HERE));
 }

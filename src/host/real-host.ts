@@ -47,7 +47,10 @@ export function createHost(options: HostOptions): Host {
     lockManager: createLockManager(commands),
     watchdogs: createWatchdogs(commands, options.watchdog),
     notify: createNotify({
-      ...{ env: process.env, pid: process.pid, commands, log },
+      env: process.env,
+      pid: process.pid,
+      commands,
+      log,
       lendsPid: options.lendsPid ?? true,
     }),
   };

@@ -52,9 +52,20 @@ export interface DomainNetwork {
 }
 
 const KIB: Readonly<Record<string, number>> = {
-  ...{ b: 1 / 1024, bytes: 1 / 1024, KB: 1000 / 1024, k: 1, KiB: 1 },
-  ...{ MB: 1e6 / 1024, M: 1024, MiB: 1024, GB: 1e9 / 1024, G: 1024 ** 2, GiB: 1024 ** 2 },
-  ...{ TB: 1e12 / 1024, T: 1024 ** 3, TiB: 1024 ** 3 },
+  b: 1 / 1024,
+  bytes: 1 / 1024,
+  KB: 1000 / 1024,
+  k: 1,
+  KiB: 1,
+  MB: 1e6 / 1024,
+  M: 1024,
+  MiB: 1024,
+  GB: 1e9 / 1024,
+  G: 1024 ** 2,
+  GiB: 1024 ** 2,
+  TB: 1e12 / 1024,
+  T: 1024 ** 3,
+  TiB: 1024 ** 3,
 };
 
 /** Undefined when the text is no definition of a domain with a name. Never throws. */

@@ -41,7 +41,13 @@ export function parseDomainState(text: string): DomainState | undefined {
 }
 
 const UNITS: Readonly<Record<string, number>> = {
-  ...{ B: 1, bytes: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4, PiB: 1024 ** 5 },
+  B: 1,
+  bytes: 1,
+  KiB: 1024,
+  MiB: 1024 ** 2,
+  GiB: 1024 ** 3,
+  TiB: 1024 ** 4,
+  PiB: 1024 ** 5,
 };
 
 /** Reads `Data remaining: 12.500 MiB` and the like, one a line. */

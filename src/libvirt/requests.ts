@@ -78,8 +78,14 @@ function readDomain(reader: XdrReader): string {
 }
 
 const MIGRATE_BITS = {
-  ...{ '--live': 1, '--p2p': 2, '--tunnelled': 4, '--persistent': 8, '--suspend': 32, '--unsafe': 512 },
-  ...{ '--auto-converge': 8192, '--postcopy': 32_768 },
+  '--live': 1,
+  '--p2p': 2,
+  '--tunnelled': 4,
+  '--persistent': 8,
+  '--suspend': 32,
+  '--unsafe': 512,
+  '--auto-converge': 8192,
+  '--postcopy': 32_768,
 };
 
 const SHUTDOWN_MODES: Readonly<Record<string, number>> = { acpi: 1, agent: 2 };
@@ -123,7 +129,10 @@ const VERBS: Readonly<Record<string, Verb>> = {
     procedure: 305,
     options: {
       ...Object.fromEntries(Object.keys(MIGRATE_BITS).map((option) => [option, false])),
-      ...{ '--desturi': true, '--migrateuri': true, '--bandwidth': true, '--postcopy-bandwidth': true },
+      '--desturi': true,
+      '--migrateuri': true,
+      '--bandwidth': true,
+      '--postcopy-bandwidth': true,
     },
     content: migrateContent,
   },
@@ -161,8 +170,13 @@ function definition(xml: string): Request {
 
 const [ACTIVE, INACTIVE] = [1, 2];
 const LIST_BITS: Readonly<Record<string, number>> = {
-  ...{ '--name': 0, '--all': 0, '--transient': 8, '--autostart': 1024 },
-  ...{ '--state-running': 16, '--state-paused': 32, '--state-shutoff': 64 },
+  '--name': 0,
+  '--all': 0,
+  '--transient': 8,
+  '--autostart': 1024,
+  '--state-running': 16,
+  '--state-paused': 32,
+  '--state-shutoff': 64,
   '--with-managed-save': 256,
 };
 

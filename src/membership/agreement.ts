@@ -382,7 +382,9 @@ export class Agreement {
   ): Promise<Extract<Reply, { type: T }>> {
     const { host, deadtime, clock } = this.#deps;
     const own = {
-      ...{ request: host.request.bind(host), timeout: deadtime, now: () => clock.now() },
+      request: host.request.bind(host),
+      timeout: deadtime,
+      now: () => clock.now(),
       seen: this.sawEpoch,
       // A change may have waited long for a member that restarts, so its failure counts from now, not from the request.
       failed: (id: NodeId, askedAt: Millis, why: Inability) =>

@@ -169,7 +169,11 @@ export class Detector {
       // The last echo is older than the last heartbeat, also of a peer that has just died.
       const oneWay = silentFor <= 2 * this.#timing.keepalive && deafFor < Infinity;
       changes.push({
-        ...{ id: peer.id, from, to: peer.state, renewed: false, silentFor },
+        id: peer.id,
+        from,
+        to: peer.state,
+        renewed: false,
+        silentFor,
         ...(oneWay && { deafFor }),
       });
     }

@@ -63,7 +63,9 @@ export class Membership {
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
     this.#verdicts = createVerdicts({
       ...config,
-      ...{ detector: this.#detector, clock: ports.clock, log },
+      detector: this.#detector,
+      clock: ports.clock,
+      log,
       changed: (change) => this.#changed(change),
     });
     this.#heartbeats = createHeartbeatExchange({
@@ -78,9 +80,12 @@ export class Membership {
       log,
       compose: createOwnHeartbeat({
         self,
-        ...{ links: config.links, kernel: ports.kernel, clock: ports.clock },
+        links: config.links,
+        kernel: ports.kernel,
+        clock: ports.clock,
         now: () => ({
-          ...{ state: this.#state, ready: this.#ready },
+          state: this.#state,
+          ready: this.#ready,
           toLeave: delegate.toLeave?.() === true,
           feedsBmc: delegate.feedsBmc?.() === true,
           configVersion: this.#configVersion,
@@ -128,7 +133,8 @@ export class Membership {
       barred: (peer) => delegate.barred(peer),
       active: () => this.agreement.activeView !== undefined,
       began: (peer) => delegate.peerSaysAgain(peer),
-      ...{ clock, log },
+      clock,
+      log,
     });
     this.#stallCheck = createStallCheck({
       self,
@@ -144,7 +150,8 @@ export class Membership {
     const own = { self, detector: this.#detector, agreement: () => this.agreement, clock };
     this.#reminding = createReminding({ ...config, ...own, request });
     this.#proposing = createProposer({
-      ...{ ...own, config },
+      ...own,
+      config,
       admission: this.#admission,
       viewless: this.#viewless,
       joining: () => this.#state === 'joining',
@@ -159,7 +166,8 @@ export class Membership {
       unread: () =>
         this.peers().flatMap(({ id, unreadFor = Infinity }) => (unreadFor < config.deadtime ? id : [])),
       resumes: () => delegate.resumes?.() === true,
-      ...{ random: ports.random, log },
+      random: ports.random,
+      log,
     });
     this.agreement = new Agreement({
       self,
@@ -179,7 +187,8 @@ export class Membership {
         ledgerStored: () => delegate.ledgerStored(),
         leaving: () => this.#state === 'leaving' || this.#state === 'left',
       },
-      ...{ clock, log },
+      clock,
+      log,
     });
   }
 

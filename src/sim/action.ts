@@ -4,7 +4,7 @@
  * only.
  */
 
-import type { RestrictVerb, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Errno, InterfaceMode, SocketCall } from './interfaces.ts';
 import type { KeyFile } from './key-files.ts';

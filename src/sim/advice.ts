@@ -4,8 +4,9 @@
  * of nothing else, and types it: a while later, and now and then at another node. So a condition that is missing, or
  * too weak, ends in a broken rule.
  */
-import { commandLine, type Step } from '#src/advice/step.ts';
-import { proposedSteps } from '#src/cluster/api/proposed-steps.ts';
+
+import { proposedSteps } from '#src/api/types/proposed-steps.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Invariants } from './invariants.ts';
 import { type Although, asks, type OperatorParts, type Typed, type } from './operators.ts';

@@ -1,7 +1,7 @@
 /** cluster.xml on a simulated host: JSON instead of XML, in a file of its disk once one has been written there. */
 
-import { createConfigStore } from '#src/cluster/api/config-store.ts';
-import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/api/configuration.ts';
+import { createConfigStore } from '#src/cluster/base/config-store.ts';
+import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';

@@ -1,8 +1,8 @@
-/** Runs the daemon on a simulated host: what src/daemon/run.ts does, over simulated ports. */
+/** Runs the daemon on a simulated host: what src/apps/daemon/run.ts does, over simulated ports. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
-import { createEventLog } from '#src/cluster/api/event-log.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { Node } from '#src/cluster/node.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';

@@ -2,7 +2,7 @@
  * S8, checked on the disks: a directive that was answered with success is stored by the members, then and at the end. A
  * command counts unless another one about the same service was in progress at the same time or came later.
  */
-import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { directive } from '#src/cluster/ledger/directive-records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';

@@ -1,5 +1,5 @@
 /** An operator who chooses a copy of a DRBD device, and who later resolves the resulting split brain. */
-import type { Step } from '#src/advice/step.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { applyChoice, type Device, isSplit } from './drbd-device.ts';
 import { drbdadm } from './drbd-tools.ts';
 import type { World } from './world-type.ts';

@@ -3,8 +3,8 @@
  * enabled service that has an eligible node must run exactly once, without an operator. Services that need one (S7) are
  * cleaned up by one afterwards. An operator also resolves each DRBD split brain that status reports.
  */
-import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
-import type { ServiceStatus } from '#src/cluster/api/status.ts';
+import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
+import type { ServiceStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

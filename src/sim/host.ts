@@ -4,7 +4,7 @@
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Node } from '#src/cluster/node.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';

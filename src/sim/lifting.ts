@@ -3,8 +3,8 @@
  * that everything can run. A node that stays out although the devices were used less often than the limit of the loop
  * gets no help: L1 reports then.
  */
-import type { RestrictCommand } from '#src/cluster/api/commands.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { RestrictCommand } from '#src/api/types/commands.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import type { World } from './world-type.ts';
 

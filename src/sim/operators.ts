@@ -1,13 +1,13 @@
 /** Operators' commands, typed at the daemon of a node, and what the invariants have to know of the answers. */
 
-import type { Step } from '#src/advice/step.ts';
 import type {
   CommandResult,
   ConfirmDownCommand,
   RestrictCommand,
   ServiceCommand,
-} from '#src/cluster/api/commands.ts';
+} from '#src/api/types/commands.ts';
 import { LOCK, MAINTENANCE, standbyKey } from '#src/cluster/ledger/directive-records.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { Action } from './action.ts';
 import type { DirectiveInvariants } from './directive-invariants.ts';
 import type { FencingInvariants } from './fencing-invariants.ts';

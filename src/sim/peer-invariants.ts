@@ -2,7 +2,7 @@
  * S9, checked on the nodes that others call up: a node whose daemon does not run neither becomes nor stays up for
  * another one, whatever recordings and unauthenticated peers say.
  */
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from './host.ts';

@@ -5,9 +5,9 @@
 import type { Address, Clock, Datagrams, Log, Random } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { View } from '#src/membership/types.ts';
+import type { StoredVote } from '#src/membership/witness/rule.ts';
+import { createWitnessServer, type WitnessServer } from '#src/membership/witness/server.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { StoredVote } from '#src/witness/rule.ts';
-import { createWitnessServer, type WitnessServer } from '#src/witness/server.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { Network } from './network.ts';

@@ -3,7 +3,7 @@
  * After every step the safety rules are checked against what is really so.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -131,8 +131,11 @@ export function createWorldFrom(
     (acts) =>
       createGuests({
         ...acts,
-        ...{ timeline, invariants, dice: createDice(seed ^ GUESTS_SALT) },
-        ...{ hosts: () => hosts, hasDisks },
+        timeline,
+        invariants,
+        dice: createDice(seed ^ GUESTS_SALT),
+        hosts: () => hosts,
+        hasDisks,
         reaches: (from, to) => config.heartbeat.links.some((_, link) => network.passes(from, to, link)),
         witness: {
           switched(service, from, to) {
@@ -163,7 +166,10 @@ export function createWorldFrom(
   });
   const drbd = createDrbdWorld(
     {
-      ...{ timeline, dice: createDice(seed ^ DRBD_SALT), hosts: () => hosts, report: invariants.report },
+      timeline,
+      dice: createDice(seed ^ DRBD_SALT),
+      hosts: () => hosts,
+      report: invariants.report,
       reaches: () =>
         network.passes(1, 2, 0) &&
         network.passes(2, 1, 0) &&
@@ -174,7 +180,9 @@ export function createWorldFrom(
     agents === undefined ? devicesOf(config) : new Map(),
   );
   const locks = createLockWorld({
-    ...{ timeline, dice: createDice(seed ^ LOCKS_SALT), report: invariants.report },
+    timeline,
+    dice: createDice(seed ^ LOCKS_SALT),
+    report: invariants.report,
     nodes: config.nodes.map(({ id }) => id),
     excused: () => invariants.excused.size > 0,
     begins: judgeStart,
@@ -397,7 +405,13 @@ export function createWorldFrom(
     },
   };
   const parts = {
-    ...{ world, invariants, words, shots, intruders, connections: sessions.connections, refusals: new Map() },
+    world,
+    invariants,
+    words,
+    shots,
+    intruders,
+    connections: sessions.connections,
+    refusals: new Map(),
     after: timeline.after,
     tell: (text: string) => tell('world', text),
   };

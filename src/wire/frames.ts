@@ -269,7 +269,9 @@ function readBody(wire: picket.Frame): Frame['body'] {
   if (wire.hello) {
     const { cluster, version, abilities } = wire.hello;
     return {
-      ...{ type: 'hello', cluster: cluster ?? '', version: version ?? '' },
+      type: 'hello',
+      cluster: cluster ?? '',
+      version: version ?? '',
       abilities: readAbilities(abilities),
     };
   }

@@ -39,7 +39,10 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
   const refused = (): Promise<never> => Promise.reject(new HostError('EACCES', JSON.stringify(attributes)));
   return {
     resource: { type, name: 'it', attributes },
-    ...{ service: 'service:web', nodeName: 'node1', clusterName: 'lab', runFolder: '/run/picket' },
+    service: 'service:web',
+    nodeName: 'node1',
+    clusterName: 'lab',
+    runFolder: '/run/picket',
     ports: {
       clock: hastyClock(),
       commands: {
@@ -63,7 +66,10 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
         stat: async () => undefined,
       },
     },
-    ...{ log, timeout: 5_000, cancel: new AbortController().signal, started: () => {} },
+    log,
+    timeout: 5_000,
+    cancel: new AbortController().signal,
+    started: () => {},
   };
 }
 

@@ -5,8 +5,8 @@ import type { Ran } from './run-cli.ts';
 
 /** Runs lines of TypeScript with `asker` at a terminal where somebody types `typed` as soon as the first question is there. */
 function atTerminal(lines: string, typed: string): Promise<Omit<Ran, 'stderr'>> {
-  const program = `import { terminalAsker, agrees } from '#src/cli/setup/ask.ts';
-    import { run } from '#src/cli/run.ts';
+  const program = `import { terminalAsker, agrees } from '#src/apps/cli/setup/ask.ts';
+    import { run } from '#src/apps/cli/run.ts';
     const asker = terminalAsker();
     await run('picket', async () => { ${lines}; return 0; });`;
   const words = `${process.execPath} --input-type=module-typescript -e "$PROGRAM"`;

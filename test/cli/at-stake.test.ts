@@ -1,7 +1,7 @@
 /** What fence and confirm-down say is at stake. */
 import { expect, test } from 'vitest';
-import { atStake } from '#src/cli/at-stake.ts';
-import type { ServiceStatus } from '#src/cluster/api/status.ts';
+import type { ServiceStatus } from '#src/api/types/status.ts';
+import { atStake } from '#src/apps/cli/at-stake.ts';
 import { asLastKnown } from '#src/cluster/status/last-known.ts';
 
 function service(name: string, owner: string | null, more: Partial<ServiceStatus> = {}): ServiceStatus {

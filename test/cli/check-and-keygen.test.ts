@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { serve, tempFolder } from '../control/serve.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 const GOOD = `<cluster name="pair" config_version="1">

@@ -1,9 +1,9 @@
 /** clustat: text and XML to the letter, because scripts and agents read them. */
 import { expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, NOW, node, service } from '../control/sample-status.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, NOW, node, service } from '#test/api/sample-status.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const LONG_NAME = 'node2.a-rather-long-domain-name.example.com';

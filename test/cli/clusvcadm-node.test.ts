@@ -1,6 +1,6 @@
 /** `clusvcadm -n NAME` finds the node that an old script means, and never guesses between two. */
 import { expect, test } from 'vitest';
-import { matchNode } from '#src/cli/clusvcadm-request.ts';
+import { matchNode } from '#src/apps/cli/clusvcadm-request.ts';
 
 const MEMBERS = [
   'node1',

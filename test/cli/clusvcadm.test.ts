@@ -1,7 +1,7 @@
 /** clusvcadm: rgmanager's lines and exit codes, so that old scripts go on working. */
 import { expect, test } from 'vitest';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const LINES: readonly (readonly [args: string, owner: string | null, stdout: string, told: object])[] = [

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { tempFolder } from '../control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const HA_CF = `keepalive 1

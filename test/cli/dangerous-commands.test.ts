@@ -1,8 +1,8 @@
 /** fence and confirm-down: they ask, they say what is at stake, and they do nothing by accident. */
 import { expect, test } from 'vitest';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, wounded } from '../control/sample-status.ts';
-import { serve } from '../control/serve.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, wounded } from '#test/api/sample-status.ts';
+import { serve } from '#test/api/serve.ts';
 import { BIN, type Ran, runCli } from './run-cli.ts';
 
 /** Runs it at a terminal (script gives it one) where somebody types `typed`. */

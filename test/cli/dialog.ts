@@ -1,6 +1,6 @@
 /** A person who answers as told, for commands that ask. */
 import { expect } from 'vitest';
-import type { Asker } from '#src/cli/setup/ask.ts';
+import type { Asker } from '#src/apps/cli/setup/ask.ts';
 
 interface Dialog extends Asker {
   readonly said: readonly string[];

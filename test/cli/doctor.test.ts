@@ -1,14 +1,14 @@
 /** `picket doctor`: what is wrong stands on top with one command that can be typed, what is well in one line an area. */
 import { describe, expect, test } from 'vitest';
-import { picket } from '#src/advice/picket.ts';
-import { clusterFindings } from '#src/cli/doctor/cluster.ts';
-import { type Finding, lineOf, sorted } from '#src/cli/doctor/finding.ts';
-import { nodeFindings } from '#src/cli/doctor/nodes.ts';
-import type { DoctorNode, MemberLook } from '#src/cluster/api/doctor.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import type { HostFacts } from '#src/inspect/host-facts.ts';
-import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
-import { serve } from '../control/serve.ts';
+import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { clusterFindings } from '#src/apps/cli/doctor/cluster.ts';
+import { type Finding, lineOf, sorted } from '#src/apps/cli/doctor/finding.ts';
+import { nodeFindings } from '#src/apps/cli/doctor/nodes.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const HOST: HostFacts = {
@@ -26,7 +26,12 @@ const HOST: HostFacts = {
 
 function look(changes: Partial<MemberLook> = {}): MemberLook {
   return {
-    ...{ came: NOW, left: NOW, started: NOW - 7_200_000, status: healthy(), host: HOST, problems: [] },
+    came: NOW,
+    left: NOW,
+    started: NOW - 7_200_000,
+    status: healthy(),
+    host: HOST,
+    problems: [],
     key: { path: '/etc/picket/authkey', problem: '', foreign: [] },
     ...changes,
   };
@@ -34,7 +39,9 @@ function look(changes: Partial<MemberLook> = {}): MemberLook {
 
 const FIRST: DoctorNode = { node: 'node1', problem: '', look: look(), clock: null };
 const second = (changes: Partial<MemberLook> = {}, ahead = 3): DoctorNode => ({
-  ...{ node: 'node2', problem: '', clock: { ahead, unsure: 2 } },
+  node: 'node2',
+  problem: '',
+  clock: { ahead, unsure: 2 },
   look: look({ status: healthy({ node: 'node2', nodeId: 2 }), ...changes }),
 });
 
@@ -165,7 +172,9 @@ describe('a node', () => {
       { ...good, connections: [{ ...peer, state: 'StandAlone' }] },
       { ...good, name: 'r1', disks: ['Diskless'] },
       {
-        ...{ ...good, name: 'r2', disks: ['Inconsistent'] },
+        ...good,
+        name: 'r2',
+        disks: ['Inconsistent'],
         connections: [{ ...peer, resyncs: [{ state: 'SyncTarget', done: 43.2 }] }],
       },
     ];
@@ -182,7 +191,8 @@ describe('a node', () => {
   test('what all hosts lack is told once', () => {
     const problem = {
       ...({ severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/cluster/rm' } as const),
-      ...{ message: 'systemd "s": web.service is enabled', hint: 'systemctl disable web.service' },
+      message: 'systemd "s": web.service is enabled',
+      hint: 'systemctl disable web.service',
     };
     const all = [{ ...FIRST, look: look({ problems: [problem] }) }, second({ problems: [problem] })];
     expect(judged(...all)).toEqual([
@@ -286,7 +296,8 @@ describe('the cluster', () => {
     const status = healthy({
       nodes: [node(1), node(2, { standby: said })],
       services: [service('service:db', { frozen: true, frozenBy: said })],
-      ...{ warnings, advice },
+      warnings,
+      advice,
     });
     expect(judged(status, status)).toEqual([
       `warning node2: ${resting} | picket online node2`,
@@ -403,11 +414,9 @@ describe('the cluster', () => {
       ends: 'x',
     };
     const lock = {
-      ...{
-        what: 'the cluster is locked by root: nothing new is started',
-        until: null,
-        ends: 'run: picket unlock',
-      },
+      what: 'the cluster is locked by root: nothing new is started',
+      until: null,
+      ends: 'run: picket unlock',
       steps: [{ command: ['picket', 'unlock'] }],
     };
     const ordered = (since: number) => {
@@ -449,7 +458,9 @@ services:     1 started
     expect(ran.stdout).not.toContain('fencing: ');
     const json = await runCli('picket', ['doctor', '--json'], { socket: socketPath });
     expect(JSON.parse(json.stdout)).toMatchObject({
-      ...{ ok: false, nodes: [{ node: 'node1', problem: '' }], guests: [] },
+      ok: false,
+      nodes: [{ node: 'node1', problem: '' }],
+      guests: [],
       findings: expect.arrayContaining([
         expect.objectContaining({ area: 'fencing', severity: 'error', command: 'picket fence node2 --test' }),
       ]),

@@ -5,8 +5,8 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';
-import { serve, tempFolder } from '../control/serve.ts';
 import { BIN, type Ran, runCli } from './run-cli.ts';
 
 const ENV_84 = {

@@ -1,7 +1,7 @@
 /** `picket events`: what happened, and the story of one failover. */
 import { expect, test } from 'vitest';
-import { healthy, NOW, wounded } from '../control/sample-status.ts';
-import { type Served, serve } from '../control/serve.ts';
+import { healthy, NOW, wounded } from '#test/api/sample-status.ts';
+import { type Served, serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 async function withHistory(): Promise<Served> {

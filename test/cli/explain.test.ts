@@ -1,6 +1,6 @@
 /** `picket explain`: what an administrator reads about where a service can run. */
 import { expect, test } from 'vitest';
-import { serve } from '../control/serve.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('picket explain shows the rules, what it waits for, and each node with its reasons', async () => {

@@ -1,8 +1,8 @@
 /** fence_node: fenced's words and exit codes. */
 import { expect, test } from 'vitest';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy } from '../control/sample-status.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy } from '#test/api/sample-status.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test.each([

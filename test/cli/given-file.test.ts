@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readConfig } from '#src/cli/given-file.ts';
+import { readConfig } from '#src/apps/cli/given-file.ts';
 import { createFiles } from '#src/host/files.ts';
-import { tempFolder } from '../control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 const files = createFiles();

@@ -1,7 +1,7 @@
 /** `picket guest` and `picket doctor` on the terminal: what is asked, what is shown, and when nothing is done. */
 import { expect, test } from 'vitest';
-import type { GuestReport } from '#src/guests/guest-types.ts';
-import { serve } from '../control/serve.ts';
+import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const REPORT: GuestReport = {
@@ -12,7 +12,9 @@ const REPORT: GuestReport = {
   nodes: [
     { node: 'node1', starts: true, migrates: true, findings: [] },
     {
-      ...{ node: 'node2', starts: false, migrates: false },
+      node: 'node2',
+      starts: false,
+      migrates: false,
       findings: [
         { severity: 'error', stops: 'start', text: 'there is no bridge br0', fix: 'make the bridge br0' },
       ],
@@ -86,7 +88,8 @@ test('guest list, and doctor for managed guests, with an exit code of what was f
     nodes: [
       { node: 'node1', problem: '', findings: [] },
       {
-        ...{ node: 'node2', problem: '' },
+        node: 'node2',
+        problem: '',
         findings: [{ severity: 'warning', stops: 'start', text: 'no hook', fix: 'install it' }],
       },
     ],

@@ -1,11 +1,11 @@
 /** What `picket init` asks, finds and refuses, with hosts and devices that answer as told. */
 import { expect, test } from 'vitest';
-import type { Asker } from '#src/cli/setup/ask.ts';
-import { type GatherDeps, gatherAnswers, gatherHosts } from '#src/cli/setup/gather.ts';
-import type { SetupHost } from '#src/cli/setup/hosts.ts';
-import type { InitOptions } from '#src/cli/setup/options.ts';
+import type { Asker } from '#src/apps/cli/setup/ask.ts';
+import { type GatherDeps, gatherAnswers, gatherHosts } from '#src/apps/cli/setup/gather.ts';
+import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
+import type { InitOptions } from '#src/apps/cli/setup/options.ts';
+import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
-import type { ClusterAnswers } from '#src/setup/cluster-text.ts';
 import { look } from '#test/setup/hosts.ts';
 import { dialog } from './dialog.ts';
 

@@ -1,16 +1,25 @@
 /** What `picket status` says of the file systems and volume groups that several nodes use. */
 import { expect, test } from 'vitest';
-import type { LockspaceStatus } from '#src/cluster/api/status.ts';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, NOW } from '../control/sample-status.ts';
-import { serve } from '../control/serve.ts';
+import type { LockspaceStatus } from '#src/api/types/status.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, NOW } from '#test/api/sample-status.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const running = (name: string): LockspaceStatus => ({
-  ...{ name, state: 'running', nodes: ['node1', 'node2'], waitsFor: [], since: NOW - 3_600_000, why: '' },
+  name,
+  state: 'running',
+  nodes: ['node1', 'node2'],
+  waitsFor: [],
+  since: NOW - 3_600_000,
+  why: '',
 });
 const blocked: LockspaceStatus = {
-  ...{ name: 'images', state: 'blocked', nodes: ['node2'], waitsFor: ['node1'], since: NOW - 12_000 },
+  name: 'images',
+  state: 'blocked',
+  nodes: ['node2'],
+  waitsFor: ['node1'],
+  since: NOW - 12_000,
   why: 'node1 may still have it',
 };
 

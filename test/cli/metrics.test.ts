@@ -1,6 +1,6 @@
 /** `picket metrics`: the file for node_exporter is complete, also when the daemon is gone. */
 import { expect, test } from 'vitest';
-import { serve, tempFolder } from '../control/serve.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('it prints what the daemon tells', async () => {

@@ -1,7 +1,7 @@
 /** Where no daemon runs, nobody is told to start one that would end again at once. */
 import { expect, test } from 'vitest';
-import { withFullDisk } from '#src/cli/not-running.ts';
-import { ControlError } from '#src/control/client-error.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import { withFullDisk } from '#src/apps/cli/not-running.ts';
 
 test('a full disk is named, with the command that shows what fills it', () => {
   const error = new ControlError('no-daemon', 'picketd is not running on this host');

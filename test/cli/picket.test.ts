@@ -1,9 +1,9 @@
 /** What an administrator gets from `picket`: the real executable against a daemon's socket. */
 import { expect, test } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, NOW, service, wounded } from '../control/sample-status.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, NOW, service, wounded } from '#test/api/sample-status.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('status shows what is waited for and what is wrong before anything else', async () => {

@@ -1,9 +1,9 @@
 /** `picket reboot`: what reaches the daemon, what is waited for, and how each end of it reads. */
 import { expect, test } from 'vitest';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import type { NodeStatus } from '#src/cluster/api/status.ts';
-import { healthy, NOW, node } from '../control/sample-status.ts';
-import { type Served, serve } from '../control/serve.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { NodeStatus } from '#src/api/types/status.ts';
+import { healthy, NOW, node } from '#test/api/sample-status.ts';
+import { type Served, serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const ENV = { SUDO_USER: 'erika' };

@@ -1,8 +1,8 @@
 /** `picket standby|online|lock|unlock|maintenance`: what reaches the daemon, what is printed, how it is shown. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { healthy, NOW, node } from '../control/sample-status.ts';
-import { serve } from '../control/serve.ts';
+import { healthy, NOW, node } from '#test/api/sample-status.ts';
+import { serve } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 const ENV = { SUDO_USER: 'erika' };

@@ -1,9 +1,9 @@
 /** What `picket service add` asks, proposes and refuses. */
 import { expect, test } from 'vitest';
-import type { Asker } from '#src/cli/setup/ask.ts';
-import { gatherParts, readKind, type ServiceOptions } from '#src/cli/setup/service-options.ts';
-import type { Offers } from '#src/setup/offers.ts';
-import type { ServiceParts } from '#src/setup/service.ts';
+import type { Asker } from '#src/apps/cli/setup/ask.ts';
+import { gatherParts, readKind, type ServiceOptions } from '#src/apps/cli/setup/service-options.ts';
+import type { Offers } from '#src/apps/setup/offers.ts';
+import type { ServiceParts } from '#src/apps/setup/service.ts';
 import { dialog } from './dialog.ts';
 
 const OFFERS: Offers = {

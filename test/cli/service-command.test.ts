@@ -1,8 +1,8 @@
 /** Which service a name without a type means. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { serviceCommand } from '#src/cli/service-command.ts';
-import type { ServiceCommand } from '#src/cluster/api/commands.ts';
-import type { ControlClient } from '#src/control/client.ts';
+import type { ControlClient } from '#src/api/client.ts';
+import type { ServiceCommand } from '#src/api/types/commands.ts';
+import { serviceCommand } from '#src/apps/cli/service-command.ts';
 
 async function restart(service: string, there: readonly string[]): Promise<string> {
   const client = {

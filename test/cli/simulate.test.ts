@@ -1,12 +1,12 @@
 /** `picket simulate` as it is typed: the file, events in one or several arguments, what it prints, and exit codes. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { CliError } from '#src/cli/run.ts';
-import { type SimulateOptions, simulateCommand } from '#src/cli/simulate/command.ts';
-import { everyFailureText } from '#src/cli/simulate/every-failure-text.ts';
-import { simulatedText } from '#src/cli/simulate/text.ts';
-import type { ServiceOutcome, Simulated } from '#src/whatif/result.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { CliError } from '#src/apps/cli/run.ts';
+import { type SimulateOptions, simulateCommand } from '#src/apps/cli/simulate/command.ts';
+import { everyFailureText } from '#src/apps/cli/simulate/every-failure-text.ts';
+import { simulatedText } from '#src/apps/cli/simulate/text.ts';
+import type { ServiceOutcome, Simulated } from '#src/sim/whatif/result.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const EXAMPLE = 'cluster.xml.example';
@@ -98,26 +98,33 @@ test('a file that is missing, wrong or too large is refused at once', async () =
 
 test('services that fare alike are one line, however many', () => {
   const service = (id: string, more: Partial<ServiceOutcome>): ServiceOutcome => ({
-    ...{
-      id,
-      before: 'n1',
-      after: 'n2',
-      state: 'started',
-      down: 12_000,
-      lost: false,
-      twice: false,
-      withNode: false,
-      why: [],
-    },
+    id,
+    before: 'n1',
+    after: 'n2',
+    state: 'started',
+    down: 12_000,
+    lost: false,
+    twice: false,
+    withNode: false,
+    why: [],
     ...more,
   });
   const guests = Array.from({ length: 30 }, (_, index) => `vm:g${index}`);
   const text = simulatedText(
     {
-      ...{ cluster: 'c', asToday: true, notes: [], events: [], nodes: [], todo: [], length: 60_000 },
+      cluster: 'c',
+      asToday: true,
+      notes: [],
+      events: [],
+      nodes: [],
+      todo: [],
+      length: 60_000,
       story: guests.map((id, index) => ({
-        ...{ at: 20_000 + 100 * index, name: 'service.started', node: 'n2' },
-        ...{ service: id, text: `${id} is started on n2` },
+        at: 20_000 + 100 * index,
+        name: 'service.started',
+        node: 'n2',
+        service: id,
+        text: `${id} is started on n2`,
       })),
       services: [
         ...guests.map((id, index) => service(id, { down: 12_000 + 100 * index })),
@@ -162,7 +169,11 @@ test('each failure is a row: what stays up, for how long the rest is down, who h
       down: [12_000, 15_000].map((time) => ({ service: 'vm:b', for: time })),
     },
     {
-      ...{ ...row, events: ['unplug n1'], down: [], lost: ['vm:b', 'vm:c', 'vm:d'], apart: ['n1'] },
+      ...row,
+      events: ['unplug n1'],
+      down: [],
+      lost: ['vm:b', 'vm:c', 'vm:d'],
+      apart: ['n1'],
       todo: [{ text: 'when n1 is off, run: picket confirm-down n1', steps: [confirm] }],
       helps: [{ text: 'a second method', lost: 0, down: 3 }],
     },

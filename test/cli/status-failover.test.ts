@@ -1,14 +1,20 @@
 /** The line of `picket status` about the last failover. */
 import { expect, test } from 'vitest';
-import { failoverLine, isAway } from '#src/cli/status/failover.ts';
-import type { FailoverStatus } from '#src/cluster/api/fencing-status.ts';
-import { healthy, NOW } from '#test/control/sample-status.ts';
-import { serve } from '#test/control/serve.ts';
+import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
+import { failoverLine, isAway } from '#src/apps/cli/status/failover.ts';
+import { healthy, NOW } from '#test/api/sample-status.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 const WHOLE: FailoverStatus = {
-  ...{ id: '2-2', node: 'n2', asked: false, at: NOW - 60_000 },
-  ...{ notice: 5_040, delay: 3_440, fence: 340, start: 440 },
+  id: '2-2',
+  node: 'n2',
+  asked: false,
+  at: NOW - 60_000,
+  notice: 5_040,
+  delay: 3_440,
+  fence: 340,
+  start: 440,
   services: [
     { service: 'service:web', node: 'n1' },
     { service: 'vm:db', node: 'n1' },

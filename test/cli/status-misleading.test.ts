@@ -1,11 +1,11 @@
 /** What stands beside a cause in `picket status` must not lead away from it. */
 import { expect, test } from 'vitest';
-import { wayBack } from '#src/advice/way-back.ts';
-import { whyAway } from '#src/cli/status/nodes.ts';
-import { statusText } from '#src/cli/status/text.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import { TONES } from '#src/web/view/tones.ts';
-import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { whyAway } from '#src/apps/cli/status/nodes.ts';
+import { statusText } from '#src/apps/cli/status/text.ts';
+import { TONES } from '#src/apps/web/view/tones.ts';
+import { wayBack } from '#src/conditions/way-back.ts';
+import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 
 const text = (status: StatusDocument): string => statusText(status, { palette: TONES, width: 400 });
 const ARMED = { armed: 'yes', why: '', proven: null } as const;
@@ -39,9 +39,12 @@ test('a node that has lost its view is not called one that joins, and a full dis
   const steps = [{ command: ['df'], on: 'node2' }];
   const shown = text(
     healthy({
-      ...{ view: null, state: 'joining', viewEnded: NOW - 5_000 },
+      view: null,
+      state: 'joining',
+      viewEnded: NOW - 5_000,
       waits: [{ what: 'no space', since: NOW, until: null, ends: 'df', steps }],
-      ...{ warnings: ['no space: df'], advice: [{ warning: 'no space: df', steps }] },
+      warnings: ['no space: df'],
+      advice: [{ warning: 'no space: df', steps }],
     }),
   );
   expect(shown).toContain('no view of the cluster since ');

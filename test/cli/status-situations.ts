@@ -1,6 +1,6 @@
 /** Status documents as two hosts with some thirty guests give them, in good and in bad nights. */
-import type { ServiceStatus, StatusDocument } from '#src/cluster/api/status.ts';
-import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 
 const GUESTS = 30;
 
@@ -60,8 +60,16 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
       ),
       fences: [
         {
-          ...{ id: '8-1', node: 'node2', state: 'fenced', by: 'node1', method: 'ipmi', device: 'ipmi_n02' },
-          ...{ began: NOW - 64_000, ended: NOW - 60_000, attempts: 1, lastError: '' },
+          id: '8-1',
+          node: 'node2',
+          state: 'fenced',
+          by: 'node1',
+          method: 'ipmi',
+          device: 'ipmi_n02',
+          began: NOW - 64_000,
+          ended: NOW - 60_000,
+          attempts: 1,
+          lastError: '',
           evidence: 'status read off twice on ipmi_n02',
         },
       ],
@@ -75,7 +83,8 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
       services: [
         service('service:shop', { unsteady: { ...series, why }, restarts: 57, since: NOW - 1_500 }),
         service('service:old', {
-          ...{ state: 'failed', since: NOW - 500_000 },
+          state: 'failed',
+          since: NOW - 500_000,
           why: 'stop of process:old timed out after 20 s; stop by hand what of it runs on node1, then: picket disable service:old; picket enable service:old',
         }),
         ...guests(),

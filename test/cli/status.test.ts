@@ -1,13 +1,13 @@
 /** `picket status` with two nodes and thirty guests: what a screen holds in good and bad nights, and for monitoring. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { check, checkLine } from '#src/cli/status/check.ts';
-import { statusText } from '#src/cli/status/text.ts';
-import { frameOf, step } from '#src/cli/status/watch.ts';
-import { palette } from '#src/cli/terminal.ts';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, service } from '../control/sample-status.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import { check, checkLine } from '#src/apps/cli/status/check.ts';
+import { statusText } from '#src/apps/cli/status/text.ts';
+import { frameOf, step } from '#src/apps/cli/status/watch.ts';
+import { palette } from '#src/apps/cli/terminal.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, service } from '#test/api/sample-status.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 import { guests, SITUATIONS } from './status-situations.ts';
 
@@ -60,7 +60,9 @@ test('a node that is not the coordinator tells what the coordinator waits for', 
   const cluster = memoryCluster({ ...document, view });
   const waits = 'node1: /srv is not mounted';
   cluster.explain = async () => ({
-    ...{ code: 'SUCCESS', message: '', owner: null },
+    code: 'SUCCESS',
+    message: '',
+    owner: null,
     explanations: [
       { service: 'service:web', state: 'stopped', owner: null, why: '', waits, rules: [], nodes: [] },
     ],

@@ -2,9 +2,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { memoryCluster } from '../control/memory-cluster.ts';
-import { healthy, service } from '../control/sample-status.ts';
-import { serve, tempFolder } from '../control/serve.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, service } from '#test/api/sample-status.ts';
+import { serve, tempFolder } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const CONF = 'test/rgmanager';

@@ -1,7 +1,7 @@
 /** `picket why`: what an administrator reads at night, and the document for programs. */
 import { expect, test } from 'vitest';
-import type { Why } from '#src/cluster/api/status.ts';
-import { serve } from '../control/serve.ts';
+import type { Why } from '#src/api/types/status.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('picket why tells the state with its cause, then the next command in one piece', async () => {

@@ -2,7 +2,7 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { tempFolder } from '../control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 test('through relative and absolute symbolic links, from another folder', async () => {

@@ -6,7 +6,12 @@ import { testDisk } from '#test/membership/support/disk.ts';
 
 const PATH = '/run/picket/watchdog.json';
 const NOTE: WatchdogNote = {
-  ...{ boot: 'a', device: '/dev/watchdog', timeout: 10_000, patience: 20_000, strict: true, heard: true },
+  boot: 'a',
+  device: '/dev/watchdog',
+  timeout: 10_000,
+  patience: 20_000,
+  strict: true,
+  heard: true,
 };
 
 test.each([

@@ -22,7 +22,10 @@ function host(silence: Millis) {
   };
   async function begin(): Promise<LifeSign> {
     const sign = createLifeSign({
-      ...{ files, path: '/run/picket/alive', boot: 'b1', clock },
+      files,
+      path: '/run/picket/alive',
+      boot: 'b1',
+      clock,
       mayAct: () => mayAct,
       silence: () => silence,
     });

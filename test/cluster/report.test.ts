@@ -1,6 +1,6 @@
 /** How a part of a report travels: gathered once at a time, in pieces, also while views change. */
 import { expect, test } from 'vitest';
-import type { GatherReport, ReportAnswer } from '#src/cluster/api/report.ts';
+import type { GatherReport, ReportAnswer } from '#src/api/types/report.ts';
 import {
   createReportDesk,
   PIECE_BYTES,

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { migrationSettings } from '#src/agents/vm/settings.ts';
+import { findSelf } from '#src/apps/daemon/settings.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { findSelf } from '#src/daemon/settings.ts';
 
 const file = (second: string): string => `<cluster name="harbour" config_version="1">
   <heartbeat addresses="PIER1=10.0.0.1 Pier2=10.0.0.2"/>

@@ -403,7 +403,8 @@ it.each(CASES)('$title', ({ text: marked, cause, out = '', goesOn }) => {
   const errors = problems.filter(({ severity }) => severity === 'error');
   expect(errors).toHaveLength(1);
   expect(errors[0]).toMatchObject({
-    ...{ line: before.length, column: (before.at(-1) ?? '').length + 1 },
+    line: before.length,
+    column: (before.at(-1) ?? '').length + 1,
     message: expect.stringContaining(cause),
     hint: out === '' ? errors[0]?.hint : expect.stringContaining(out),
   });

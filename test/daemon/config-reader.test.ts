@@ -1,8 +1,8 @@
 /** A cluster.xml is read the same in the daemon's thread and, where it is long, in one of its own. */
 import { expect, test } from 'vitest';
-import { complete, parse, readForHost } from '#src/daemon/config-reader.ts';
-import { questionsFor } from '#src/daemon/host-text.ts';
-import { readConfig } from '#src/daemon/read-config.ts';
+import { complete, parse, readForHost } from '#src/apps/daemon/config-reader.ts';
+import { questionsFor } from '#src/apps/daemon/host-text.ts';
+import { readConfig } from '#src/apps/daemon/read-config.ts';
 
 function file(services: number, more = ''): string {
   const list = Array.from({ length: services }, (_, index) => `<service name="s${index}" autostart="0"/>`);

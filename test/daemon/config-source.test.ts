@@ -1,8 +1,8 @@
 /** cluster.xml on the disk is replaced by what is in force; a draft, which nobody else has, stays beside it. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { readConfig } from '#src/cli/given-file.ts';
-import { openConfiguration } from '#src/daemon/config-source.ts';
+import { readConfig } from '#src/apps/cli/given-file.ts';
+import { openConfiguration } from '#src/apps/daemon/config-source.ts';
 import { createFiles } from '#src/host/files.ts';
 import { NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
 import { checksum } from '#src/wire/checksum.ts';

@@ -79,7 +79,8 @@ test('a cluster that is half updated: the other node is told of as older, from e
   await cluster.startPair({ picketd: `${cluster.folder}/released/bin/picketd` }, {});
   for (const node of ['n1', 'n2'])
     expect(await doctor(cluster, node)).toMatchObject({
-      ...{ code: 0, errors: [] },
+      code: 0,
+      errors: [],
       findings: expect.arrayContaining([
         expect.objectContaining({
           area: 'daemon',

@@ -9,8 +9,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
-import { type ControlClient, createControlClient } from '#src/control/client.ts';
+import { type ControlClient, createControlClient } from '#src/api/client.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { missedDeadline, registerAudit } from '#test/deadline.ts';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { auditLog } from '#test/lab/audit.ts';

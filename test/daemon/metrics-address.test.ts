@@ -1,6 +1,6 @@
 /** Where metrics are served over TCP: what may be set, and what is said of anything else. */
 import { expect, test } from 'vitest';
-import { readMetricsAddress } from '#src/daemon/metrics-address.ts';
+import { readMetricsAddress } from '#src/apps/daemon/metrics-address.ts';
 
 test('a port alone is for this host; others need an address', () => {
   expect(readMetricsAddress('')).toBeUndefined();

@@ -1,7 +1,7 @@
 /** Both nodes go back to the released version, and forth: what operators said holds, and what a later one wrote hurts nobody. */
 import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { decode, encode } from '#src/membership/ledger-store.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';

@@ -6,7 +6,7 @@ import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DemoOutcome } from '#src/cli/demo/outcome.ts';
+import type { DemoOutcome } from '#src/apps/cli/demo/outcome.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { must, run } from '#test/lab/run.ts';
 
@@ -38,7 +38,6 @@ afterAll(() => rm(folder, { recursive: true, force: true }));
 
 interface Manifest {
   readonly bin: Readonly<Record<string, string>>;
-  readonly dependencies: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
@@ -48,11 +47,8 @@ const readManifest = async (path: string): Promise<Manifest> =>
 /** Leaves out what the bundle is not made with: half a gigabyte, which would be unpacked beside other tests. */
 async function slim(path: string): Promise<void> {
   const manifest = await readManifest(path);
-  const { dependencies } = await readManifest(join(ROOT, 'tools/sources/package.json'));
-  const needed = Object.entries(manifest.devDependencies).filter(
-    ([name]) => name === 'esbuild' || name in dependencies,
-  );
-  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: Object.fromEntries(needed) }));
+  const { esbuild } = manifest.devDependencies;
+  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: { esbuild } }));
 }
 
 /** As from a shell: `npm test` hands its own settings down. */
@@ -101,7 +97,7 @@ test('the package holds what runs on a host, and how to use it', async () => {
   const names = (await must(['tar', '-tzf', file])).trimEnd().split('\n');
   const first = [...new Set(names.map((name) => name.split('/')[1]))].sort().join(' ');
   expect(first).toBe(
-    'LICENSE README.md bin cluster.xml.example dist docs examples package.json packaging schema',
+    'LICENSE README.md bin cluster.xml.example dist docs examples node_modules package.json packaging schema',
   );
 });
 

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { createCluster, type Daemon, PICKETD, type TestCluster } from './harness.ts';
 
 /** Where the archive has the folders of a node. */
@@ -76,8 +76,12 @@ test.skipIf(process.getuid?.() !== 0)('a node opens what the released version ha
     return services.filter(({ state }) => state === 'started').length === 3;
   });
   expect(states(started)).toEqual({
-    ...{ web: 'started', held: 'started', partial: 'started' },
-    ...{ ice: 'stopped, frozen', off: 'disabled', hand: 'disabled' },
+    web: 'started',
+    held: 'started',
+    partial: 'started',
+    ice: 'stopped, frozen',
+    off: 'disabled',
+    hand: 'disabled',
   });
   expect(started.services.map(({ owner }) => owner).filter((owner) => owner === 'node2')).toEqual([]);
 

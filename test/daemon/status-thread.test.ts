@@ -3,13 +3,13 @@ import { readdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createControlClient } from '#src/control/client.ts';
-import { serveStatus } from '#src/daemon/status-thread.ts';
+import { createControlClient } from '#src/api/client.ts';
+import { serveStatus } from '#src/apps/daemon/status-thread.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock, Log } from '#src/host/ports.ts';
-import { memoryCluster } from '#test/control/memory-cluster.ts';
-import { healthy } from '#test/control/sample-status.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy } from '#test/api/sample-status.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 const threads = (): number => readdirSync('/proc/self/task').length;

@@ -1,6 +1,6 @@
 /** `picket why` with real daemons: the cause of a failover that hangs, and the way home afterwards, typed word for word. */
 import { expect, test } from 'vitest';
-import type { Why } from '#src/cluster/api/status.ts';
+import type { Why } from '#src/api/types/status.ts';
 import { runCli } from '#test/cli/run-cli.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';

@@ -1,6 +1,6 @@
 /** The longest write of the last hour, also while it still hangs. */
 import { expect, test } from 'vitest';
-import { timedFiles } from '#src/daemon/write-times.ts';
+import { timedFiles } from '#src/apps/daemon/write-times.ts';
 import type { Files } from '#src/host/ports.ts';
 
 test('keeps the longest write for an hour, and knows one that is not done', async () => {

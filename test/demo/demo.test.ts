@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { DemoOutcome } from '#src/cli/demo/outcome.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { DemoOutcome } from '#src/apps/cli/demo/outcome.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
@@ -31,7 +31,7 @@ function leftovers(): readonly string[] {
 }
 
 function start(...words: readonly string[]): { readonly child: ChildProcess; readonly output: () => string } {
-  const child = spawn(process.execPath, [join(ROOT, 'src/cli/picket.ts'), 'demo', ...words], {
+  const child = spawn(process.execPath, [join(ROOT, 'src/apps/cli/picket.ts'), 'demo', ...words], {
     env: { ...process.env, TMPDIR: temporary },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -103,7 +103,7 @@ test('--keep leaves the cluster running, and the commands it shows work', { time
   const { child, output } = start('--keep');
   const socket = await until('the hint', () => /PICKET_SOCKET=(\S+)/.exec(output())?.[1], 90_000, output);
   const picket = (...words: readonly string[]) =>
-    run([process.execPath, join(ROOT, 'src/cli/picket.ts'), ...words], {
+    run([process.execPath, join(ROOT, 'src/apps/cli/picket.ts'), ...words], {
       env: { PICKET_SOCKET: socket },
       timeout: 60_000,
     });

@@ -3,10 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type Cluster, prepareCluster } from '#src/cli/demo/cluster.ts';
-import { DEMO_CLUSTER } from '#src/cli/demo/demo-cluster.ts';
-import { parseParameters } from '#src/cli/demo/fence-demo.ts';
-import { processesOf } from '#src/cli/demo/power.ts';
+import { type Cluster, prepareCluster } from '#src/apps/cli/demo/cluster.ts';
+import { DEMO_CLUSTER } from '#src/apps/cli/demo/demo-cluster.ts';
+import { parseParameters } from '#src/apps/cli/demo/fence-demo.ts';
+import { processesOf } from '#src/apps/cli/demo/power.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type RunResult, run } from '#test/lab/run.ts';
@@ -85,7 +85,7 @@ test('the end of a demo ends all of its nodes and removes its folder', async () 
 test('the clearing program removes nothing but folders of demos', async () => {
   const stranger = join(cluster.folder, 'precious');
   mkdirSync(stranger);
-  const clear = join(import.meta.dirname, '../../src/cli/demo/clear-demo.ts');
+  const clear = join(import.meta.dirname, '../../src/apps/cli/demo/clear-demo.ts');
   expect((await run([process.execPath, clear, stranger])).code).not.toBe(0);
   expect(existsSync(stranger)).toBe(true);
 });

@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { addressOf, createEventReader, createLockManager } from '#src/host/lock-manager.ts';
 import type { Commands, LockspaceEvent } from '#src/host/ports.ts';
-import { tempFolder } from '../control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 
 describe('an event of the kernel', () => {
   const read = (text: string): readonly LockspaceEvent[] => {

@@ -9,7 +9,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import type { Address, DatagramSocket, HostError } from '#src/host/ports.ts';
 import { createSessions } from '#src/host/sessions.ts';
-import { serve } from '#test/control/serve.ts';
+import { serve } from '#test/api/serve.ts';
 import { until } from './until.ts';
 
 const ERRNOS = [

@@ -7,8 +7,8 @@ import { createCommands } from '#src/host/commands.ts';
 import type { Command, CommandOutcome, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, pids } from '#src/host/process-table.ts';
 import { lineOf } from '#src/host/spare-shells.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { until } from '#test/host/until.ts';
-import { tempFolder } from '../control/serve.ts';
 
 const env = { PATH: '/usr/bin:/bin' };
 const timeout = 30_000;

@@ -7,8 +7,8 @@
 import { chmod, cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import { createControlClient } from '#src/control/client.ts';
+import { createControlClient } from '#src/api/client.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { withContext } from '#test/deadline.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { partition } from '#test/lab/faults.ts';

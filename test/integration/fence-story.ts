@@ -1,6 +1,6 @@
 /** What the stories of fencing have in common: which agent drives the BMCs, and the truths that hold in each of them. */
 import { expect } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Events } from '#test/lab/control.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { until } from '#test/lab/until.ts';

@@ -1,7 +1,7 @@
 /** `picket fence --test` with BMCs that speak real RMCP+: login, status, privilege, and whose BMC it is. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import type { FenceTestResult } from '#src/cluster/api/commands.ts';
+import type { FenceTestResult } from '#src/api/types/commands.ts';
 import { BMC_VIEWER } from '#test/lab/bmc.ts';
 import { dmiFolder } from '#test/lab/picket.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';

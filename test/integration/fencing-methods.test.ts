@@ -1,6 +1,6 @@
 /** More than one way to cut a node's power: the next method when one fails, two supplies, an agent that hangs. */
 import { expect, test } from 'vitest';
-import type { GeneratedMethod } from '#src/cli/demo/cluster-xml.ts';
+import type { GeneratedMethod } from '#src/apps/cli/demo/cluster-xml.ts';
 import { bmcFence } from '#test/lab/picket.ts';
 import { addStrip, type Strip } from '#test/lab/strip.ts';
 import { until } from '#test/lab/until.ts';

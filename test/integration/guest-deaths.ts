@@ -1,6 +1,6 @@
 /** A host dies while a guest moves live: what the stories of dying sources and targets have in common. */
 import { expect } from 'vitest';
-import type { ControlClient } from '#src/control/client.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import type { GuestHosts, GuestPlan } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
 

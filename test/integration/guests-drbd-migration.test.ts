@@ -1,6 +1,6 @@
 /** A guest on a DRBD device moves live: both hosts are Primary meanwhile, and never afterwards, whatever dies on the way. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';

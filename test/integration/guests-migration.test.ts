@@ -1,7 +1,7 @@
 /** Guests move live: by an operator's directive, not at all when that can't be, and never to two hosts at once. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';

@@ -1,6 +1,6 @@
 /** Guests where systemd runs libvirt: a reboot of their host moves them live, and libvirt's own restarts touch nobody. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { type GuestWatch, watchGuests } from '#test/lab/guest-watch.ts';
 import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';

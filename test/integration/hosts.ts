@@ -1,7 +1,7 @@
 /** Two hosts of the lab with real daemons, a cluster.xml on both, and a witness of what runs where. */
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Events, followEvents, getStatus } from '#test/lab/control.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
 import {
@@ -52,7 +52,7 @@ export interface Hosts {
   destroy(): Promise<void>;
 }
 
-const PICKET = `${ROOT}/src/cli/picket.ts`;
+const PICKET = `${ROOT}/src/apps/cli/picket.ts`;
 
 /** Appends who it is and when, twenty times a second, as long as it lives; without other programs, which cost more than it. */
 const WITNESS = `#!/bin/bash

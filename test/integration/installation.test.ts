@@ -3,7 +3,7 @@
  * `npm run test:lab` does it in a clean Debian.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { putCleanDebian } from '#test/lab/clean-debian.ts';
 import { buildPackages } from '#test/lab/package.ts';
 import { run } from '#test/lab/run.ts';

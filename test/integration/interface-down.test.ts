@@ -1,6 +1,6 @@
 /** One of two links loses its interface, its address or its route on one host. That costs the link, and nothing else. */
 import { expect, test } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { until } from '#test/lab/until.ts';
 import { bootBoth, freshHosts, startedOn } from './hosts.ts';
 

@@ -5,7 +5,7 @@
 import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import {

@@ -4,9 +4,9 @@
  */
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { commandLine, type Step } from '#src/advice/step.ts';
-import { whyAway } from '#src/cli/status/nodes.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { whyAway } from '#src/apps/cli/status/nodes.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
 import { getStatus } from '#test/lab/control.ts';

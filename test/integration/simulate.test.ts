@@ -4,10 +4,10 @@
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
-import { failuresOf } from '#src/whatif/failures.ts';
-import { readPlayable, whatIf } from '#src/whatif/question.ts';
-import type { Simulated } from '#src/whatif/result.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { failuresOf } from '#src/sim/whatif/failures.ts';
+import { readPlayable, whatIf } from '#src/sim/whatif/question.ts';
+import type { Simulated } from '#src/sim/whatif/result.ts';
 import { clusterFile } from '#test/lab/picket.ts';
 import { thorough } from '#test/thorough.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';

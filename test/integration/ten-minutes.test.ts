@@ -3,7 +3,7 @@
  * types it: nothing but commands, and few of them.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';

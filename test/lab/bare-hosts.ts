@@ -1,6 +1,6 @@
 /** Two hosts of the lab with libvirt and real daemons, without guests; libvirt's hook is installed as an administrator would. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from './control.ts';
 import { createLab, type Lab } from './lab.ts';
 import { installLibvirt, type LibvirtHosts } from './libvirt.ts';

@@ -75,7 +75,9 @@ async function prepareSmallBmc(
 ): Promise<readonly string[]> {
   const { lab, node, index, small } = place;
   const settings: SmallBmcSettings = {
-    ...{ host: bmcAddress(index), port: 623, guid: `a123456789abcdefa12345678900000${index}` },
+    host: bmcAddress(index),
+    port: 623,
+    guid: `a123456789abcdefa12345678900000${index}`,
     users: [
       { name: BMC_USER, password, level: 4 },
       { name: BMC_VIEWER, password, level: 2 },

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
-import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { missedDeadline } from '#test/deadline.ts';
 
 /** Rejects when the daemon does not answer within 5 s. */

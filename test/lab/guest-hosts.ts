@@ -2,8 +2,9 @@
  * Two hosts of the lab with libvirt and real daemons that keep guests, one cluster.xml on both, and a watch of where each
  * guest executes.
  */
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import { type ControlClient, createControlClient } from '#src/control/client.ts';
+
+import { type ControlClient, createControlClient } from '#src/api/client.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Events, followEvents, getStatus } from './control.ts';
 import { installDrbd, type LabDrbd } from './drbd.ts';
 import type { ConsoleLine, GuestOptions } from './guest/guest.ts';
@@ -168,7 +169,7 @@ function assemble(
     throw new Error('no node is on');
   };
   const picket: GuestHosts['picket'] = (node, ...words) =>
-    lab.exec(node, [process.execPath, `${ROOT}/src/cli/picket.ts`, '--socket', SOCKET, ...words], {
+    lab.exec(node, [process.execPath, `${ROOT}/src/apps/cli/picket.ts`, '--socket', SOCKET, ...words], {
       timeout: 120_000,
     });
   return {

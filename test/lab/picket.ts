@@ -1,7 +1,7 @@
 /** How Picket is put on the hosts of a lab: the cluster's key, its cluster.xml with the lab's addresses and BMCs, the daemon. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clusterXml, type GeneratedMethod, type Timing } from '#src/cli/demo/cluster-xml.ts';
+import { clusterXml, type GeneratedMethod, type Timing } from '#src/apps/cli/demo/cluster-xml.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
 import { AS_UNIT } from './as-unit.ts';

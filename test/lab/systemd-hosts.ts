@@ -3,7 +3,7 @@
  */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { auditJournal } from './audit.ts';
 import { getStatus } from './control.ts';
 import { cgroupMount, createLab, type Lab, labMissing } from './lab.ts';

@@ -99,7 +99,10 @@ function daemon(
 const done = (stdout: string) => ({ kind: 'exited', code: 0, stdout, stderr: '' });
 const doneWith = (reading: Reading) => ({ ...done(''), reading });
 const refused = (words: string, refusal?: number) => ({
-  ...{ kind: 'exited', code: 1, stdout: '', stderr: `error: ${words}\n` },
+  kind: 'exited',
+  code: 1,
+  stdout: '',
+  stderr: `error: ${words}\n`,
   ...(refusal === undefined ? {} : { refusal }),
 });
 
@@ -122,8 +125,13 @@ it('tells of a job what libvirt knows of it', async () => {
   ];
   const { ask } = daemon({ [JOB_STATS]: joined(word(2), word(parameters.length), ...parameters) });
   const job = {
-    ...{ type: 'Unbounded', operation: 'Outgoing migration', iteration: 2, bandwidth: undefined },
-    ...{ processed: 0, remaining: 1024, total: 4096 },
+    type: 'Unbounded',
+    operation: 'Outgoing migration',
+    iteration: 2,
+    bandwidth: undefined,
+    processed: 0,
+    remaining: 1024,
+    total: 4096,
   };
   expect(await ask('domjobinfo g1')).toEqual(doneWith({ job }));
 });

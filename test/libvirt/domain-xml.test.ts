@@ -79,7 +79,10 @@ test.each([
 test('what libvirt chooses is left open, and names are read as XML has them', () => {
   expect(parseDomain('<domain><name>web &amp; more</name></domain>')).toMatchObject({
     name: 'web & more',
-    ...{ arch: undefined, machine: undefined, emulator: undefined, agent: 'none' },
+    arch: undefined,
+    machine: undefined,
+    emulator: undefined,
+    agent: 'none',
   });
 });
 

@@ -163,7 +163,8 @@ test.each([
   const warnings: string[] = [];
   const log: Log = { ...SILENT, warn: (_, message) => void warnings.push(message), child: () => log };
   const { agreement, ended } = node2({
-    ...{ leaving, log },
+    leaving,
+    log,
     answer: (body) => {
       const at = epoch(1, 2);
       if (body.type === 'propose') {

@@ -2,11 +2,11 @@
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
-import { renderMetrics } from '#src/control/metrics/metrics.ts';
-import { memoryCluster } from '#test/control/memory-cluster.ts';
-import { healthy, node, service, wounded } from '#test/control/sample-status.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { renderMetrics } from '#src/api/metrics/metrics.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { memoryCluster } from '#test/api/memory-cluster.ts';
+import { healthy, node, service, wounded } from '#test/api/sample-status.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { must, run } from '#test/lab/run.ts';
 import { obtainPrometheus, prometheusMissing } from './prometheus.ts';
 

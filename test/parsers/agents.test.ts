@@ -34,7 +34,8 @@ test('damaged metadata of a fence agent is none, or names actions and parameters
 
 test('damaged metadata of an OCF agent never gives a time that is none', () => {
   const fallback: AgentTiming = {
-    ...{ startTimeout: 1_000, stopTimeout: 1_000 },
+    startTimeout: 1_000,
+    stopTimeout: 1_000,
     monitors: [{ depth: 0, interval: 1_000, timeout: 1_000 }],
   };
   forAll(damaged(METADATA), (xml) => {

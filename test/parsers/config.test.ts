@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseXml } from '#src/config/xml/parse.ts';
+import { HA_CF, runImport } from '#test/config/import/samples.ts';
 import { load, SAMPLE } from '#test/config/sample.ts';
-import { HA_CF, runImport } from '#test/import/samples.ts';
 import { damaged, forAll } from './damaged.ts';
 
 test('a damaged cluster.xml has errors at places that it has, or is another valid one', () => {

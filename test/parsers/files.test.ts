@@ -1,8 +1,8 @@
 /** Files that a daemon leaves to the next one, and those that administrators write. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createBootNotes } from '#src/cluster/api/boot-note.ts';
-import { asHistory, historyText } from '#src/cluster/api/config-history.ts';
+import { createBootNotes } from '#src/cluster/base/boot-note.ts';
+import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
 import { createDrbdNotes } from '#src/cluster/drbd/notes.ts';
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import { generateKey, parseKeys } from '#src/config/key-file.ts';
@@ -70,7 +70,11 @@ test('a damaged key file gives usable keys or a reason, and no message holds a p
 
 test('a damaged operations.json never names a group that is not one service’s alone', () => {
   const journal: Journal = {
-    ...{ version: 1, boot: 'a', allBegun: false, begun: ['service:a'], configs: { 'service:a': 'x' } },
+    version: 1,
+    boot: 'a',
+    allBegun: false,
+    begun: ['service:a'],
+    configs: { 'service:a': 'x' },
     operations: [
       { id: 'x', service: 'service:a', kind: 'start', at: 1, groups: [{ pid: 71, startTicks: 9 }] },
     ],

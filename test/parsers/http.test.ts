@@ -3,9 +3,9 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readBody } from '#src/control/body.ts';
-import { ProblemError } from '#src/control/problem.ts';
-import { match, ROUTES } from '#src/control/routes.ts';
+import { readBody } from '#src/api/body.ts';
+import { ProblemError } from '#src/api/problem.ts';
+import { match, ROUTES } from '#src/api/routes.ts';
 import { damaged, forAll, forAllAsync } from './damaged.ts';
 
 test('every name comes through a path as it is', () => {

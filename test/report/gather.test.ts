@@ -3,12 +3,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { type GatherDeps, gather } from '#src/apps/report/gather.ts';
+import type { HostPart } from '#src/apps/report/host-part.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { CommandOutcome, Commands } from '#src/host/ports.ts';
-import { type GatherDeps, gather } from '#src/report/gather.ts';
-import type { HostPart } from '#src/report/host-part.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import {
   CLUSTER_KEY,
   DRBD_SECRET,

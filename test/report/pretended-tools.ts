@@ -1,6 +1,6 @@
 /** Programs that take the place of those that a report asks. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { TOOLS } from '#src/report/tools.ts';
+import { TOOLS } from '#src/apps/report/tools.ts';
 
 /** Writes them into that folder, each with this shell script, and returns the PATH that begins with them. */
 export function pretendedTools(folder: string, script: string): string {

@@ -53,7 +53,10 @@ describe('restarts', () => {
     const life = new Life();
     for (let count = 0; count < 57; count += 1) life.dies(300);
     expect(unsteadyNow(life.entry, life.now)).toMatchObject({
-      ...{ since: NOW + 300, count: 57, total: 57, why: 'exit code 1' },
+      since: NOW + 300,
+      count: 57,
+      total: 57,
+      why: 'exit code 1',
     });
     expect(unsteadyNow(life.entry, life.now + 60_000)).toBeUndefined();
     life.dies(100_000);

@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { isName } from '#src/apps/setup/answers.ts';
+import { filesBeside } from '#src/apps/setup/cluster-files.ts';
+import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { isName } from '#src/setup/answers.ts';
-import { filesBeside } from '#src/setup/cluster-files.ts';
-import { type ClusterAnswers, clusterText, passwordFiles } from '#src/setup/cluster-text.ts';
 
 const name = fc.stringMatching(/^[\w.@+-]{1,12}$/).filter(isName);
 const bmcOf = (index: number) =>

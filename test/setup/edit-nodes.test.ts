@@ -1,11 +1,11 @@
 /** Nodes come into a cluster.xml and leave it, and nothing else of the file changes. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import type { Problem } from '#src/apps/setup/answers.ts';
+import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
-import type { Problem } from '#src/setup/answers.ts';
-import type { NodeAnswers } from '#src/setup/cluster-text.ts';
-import { addNode, removeNode } from '#src/setup/edit-nodes.ts';
 
 const FILE = `<cluster name="c" config_version="7">
   <heartbeat><link name="lan"/></heartbeat> <!-- one network -->

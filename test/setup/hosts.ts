@@ -1,6 +1,6 @@
 /** Hosts as `picket init` sees them, without any. */
 import type { Interface } from '#src/agents/interfaces.ts';
-import type { HostLook } from '#src/setup/look.ts';
+import type { HostLook } from '#src/apps/setup/look.ts';
 
 /** `eth0 10.0.0.1/24`. */
 export function interfaces(...lines: readonly string[]): readonly Interface[] {

@@ -1,6 +1,6 @@
 /** What a host tells of itself. */
 import { expect, test } from 'vitest';
-import { parseLook } from '#src/setup/look.ts';
+import { parseLook } from '#src/apps/setup/look.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const TOLD = `== name

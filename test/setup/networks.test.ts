@@ -1,6 +1,6 @@
 /** Over which networks hosts can reach each other. */
 import { expect, test } from 'vitest';
-import { heartbeatNetworks } from '#src/setup/networks.ts';
+import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { look } from './hosts.ts';
 
 const host = (name: string, lines: readonly string[], ...ips: readonly string[]) => ({

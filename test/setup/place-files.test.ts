@@ -1,10 +1,10 @@
 /** Files reach a host whole, all of them, and never over what it has. */
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import type { Shell } from '#src/host/ports.ts';
 import { openShell } from '#src/host/shell.ts';
-import { fetchFiles, type HostFile, placeFiles } from '#src/setup/place-files.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';
 
 let folder = '';

@@ -2,11 +2,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { parseOffers } from '#src/apps/setup/offers.ts';
+import { removeService } from '#src/apps/setup/remove-service.ts';
+import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
 import { addToRm } from '#src/config/add-guest.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { parseOffers } from '#src/setup/offers.ts';
-import { removeService } from '#src/setup/remove-service.ts';
-import { type ServiceParts, serviceLines } from '#src/setup/service.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const CLUSTER = `<cluster name="c" config_version="1"><heartbeat/><fence_daemon allow_none="1"/>

@@ -1,6 +1,6 @@
 /** Claims of scenarios: each can hold and can fail, and says what is so instead; none is waved through. */
 import { describe, expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { type DurableState, NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
 import type { Epoch } from '#src/membership/types.ts';
 import { judge, readCheck, type Witnessed, writeCheck } from '#src/sim/scenario/checks.ts';

@@ -1,8 +1,8 @@
 /** The situations that Picket handles, one file each in test/scenarios: claims hold, and the log is the expected one to the letter. */
 import { describe, expect, test, vi } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
-import { EVENTS } from '#src/config/events/catalogue.ts';
-import { ABOUT } from '#src/config/events/fields.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { EVENTS } from '#src/conditions/events/catalogue.ts';
+import { ABOUT } from '#src/conditions/events/fields.ts';
 import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
 
 const FILES = scenarioFiles();
@@ -14,8 +14,8 @@ const told = vi.hoisted(() => {
   return new Map<string, Set<string>>();
 });
 
-vi.mock('#src/cluster/api/event-log.ts', async (original) => {
-  const real = await original<typeof import('#src/cluster/api/event-log.ts')>();
+vi.mock('#src/cluster/base/event-log.ts', async (original) => {
+  const real = await original<typeof import('#src/cluster/base/event-log.ts')>();
   return {
     ...real,
     createEventLog(deps: Parameters<typeof real.createEventLog>[0]) {

@@ -1,6 +1,6 @@
 /** The watchdog of a BMC, fed through the kernel's own ipmi_watchdog and read over the network: docs/fencing.md, "Not waiting for a dead node". */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { followEvents } from '#test/lab/control.ts';
 import { partition } from '#test/lab/faults.ts';

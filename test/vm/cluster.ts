@@ -1,6 +1,7 @@
 /** Picket on the virtual hosts: the cluster's key and cluster.xml on their disks, their daemons as a test sees them. */
-import { clusterXml } from '#src/cli/demo/cluster-xml.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';

@@ -1,6 +1,6 @@
 /** `picket drbd use-data` discards the newer copy, and its host returns. The kernel's DRBD then reports a split brain. */
 import { expect, test } from 'vitest';
-import { commandLine } from '#src/advice/step.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import { until } from '#test/lab/until.ts';
 import { PATIENCE_MS, statusWhen, together } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';

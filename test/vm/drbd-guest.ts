@@ -3,8 +3,8 @@
  * counts on its console and on its disk, and says SPLIT-BRAIN when another copy writes there.
  */
 import { readFile, writeFile } from 'node:fs/promises';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import { createControlClient } from '#src/control/client.ts';
+import { createControlClient } from '#src/api/client.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';

@@ -1,7 +1,7 @@
 /** How long the shared file system stands still. The stories print it and assert nothing of it; bench/README.md has the figures. */
 import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
-import { createControlClient } from '#src/control/client.ts';
+import { createControlClient } from '#src/api/client.ts';
 import { until } from '#test/lab/until.ts';
 import { PATIENCE_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';

@@ -2,10 +2,10 @@
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { type Access, openAccess } from '#src/apps/web/access.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
-import { type Access, openAccess } from '#src/web/access.ts';
-import { tempFolder } from '../control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { handClock } from '../host/hand-clock.ts';
 import { SILENT } from '../host/silent-log.ts';
 

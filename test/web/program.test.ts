@@ -5,9 +5,9 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { askForLink } from '#src/control/web-links.ts';
+import { askForLink } from '#src/api/web-links.ts';
+import { serve } from '#test/api/serve.ts';
 import { runCli } from '../cli/run-cli.ts';
-import { serve } from '../control/serve.ts';
 import { until } from '../lab/until.ts';
 
 interface Link {

@@ -1,7 +1,7 @@
 /** Who gets in at the web server, who does not, and what a command needs. */
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { serve } from '../control/serve.ts';
+import { serve } from '#test/api/serve.ts';
 import { until } from '../lab/until.ts';
 import { openPage } from './site.ts';
 

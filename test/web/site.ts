@@ -2,21 +2,21 @@
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { join, resolve } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { createControlClient } from '#src/control/client.ts';
+import { createControlClient } from '#src/api/client.ts';
+import { type Access, openAccess, type Right } from '#src/apps/web/access.ts';
+import { isLoopback } from '#src/apps/web/guard.ts';
+import { readPage } from '#src/apps/web/page-files.ts';
+import type { WebServer } from '#src/apps/web/server.ts';
+import { openSite } from '#src/apps/web/site.ts';
+import type { Live } from '#src/apps/web/view/model.ts';
+import { createWhatIf } from '#src/apps/web/what-if.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { type Access, openAccess, type Right } from '#src/web/access.ts';
-import { isLoopback } from '#src/web/guard.ts';
-import { readPage } from '#src/web/page-files.ts';
-import type { WebServer } from '#src/web/server.ts';
-import { openSite } from '#src/web/site.ts';
-import type { Live } from '#src/web/view/model.ts';
-import { createWhatIf } from '#src/web/what-if.ts';
+import { type Served, serve } from '#test/api/serve.ts';
 import { SILENT } from '#test/host/silent-log.ts';
-import { type Served, serve } from '../control/serve.ts';
 
 export interface Answer {
   readonly status: number;
@@ -55,19 +55,29 @@ export async function openPage(clock: Clock = createClock()): Promise<Site> {
   const server = await openSite({
     place: { scheme: 'http', isOurs: isLoopback },
     address: { host: '127.0.0.1', port: 0 },
-    page: await readPage(resolve('src/web/page'), ports.files),
+    page: await readPage(resolve('src/apps/web/page'), ports.files),
     whatIf: createWhatIf({
-      ...{ client, commands: createCommands(), program: resolve('bin/picket'), socket: served.socketPath },
+      client,
+      commands: createCommands(),
+      program: resolve('bin/picket'),
+      socket: served.socketPath,
       path: process.env['PATH'] ?? '/usr/bin:/bin',
     }),
-    ...{ access, clock, log: SILENT, reader: client, commander: client },
+    access,
+    clock,
+    log: SILENT,
+    reader: client,
+    commander: client,
   });
   onTestFinished(() => server.close());
   const { port } = server;
   const ask: Site['ask'] = (path, asked = {}) => send(port, path, asked);
   return {
     ...served,
-    ...{ web: server, access, port, ask },
+    web: server,
+    access,
+    port,
+    ask,
     post: (path, body, cookie = '') =>
       ask(path, {
         method: 'POST',

@@ -1,12 +1,12 @@
 /** What the page gets to show: the words of `picket status`, with the commands in them apart. */
 import { expect, test } from 'vitest';
-import { picket } from '#src/advice/picket.ts';
-import type { FenceStatus } from '#src/cluster/api/fencing-status.ts';
-import type { Trouble, Words } from '#src/web/view/model.ts';
-import { pageView } from '#src/web/view/page-view.ts';
-import { wordsOf } from '#src/web/view/words.ts';
+import type { FenceStatus } from '#src/api/types/fencing-status.ts';
+import type { Trouble, Words } from '#src/apps/web/view/model.ts';
+import { pageView } from '#src/apps/web/view/page-view.ts';
+import { wordsOf } from '#src/apps/web/view/words.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
-import { healthy, NOW, node, service, wounded } from '../control/sample-status.ts';
 
 const plain = (words: Words): string =>
   words.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
@@ -58,8 +58,15 @@ test('a node that was fenced for its full disk is not promised to join by itself
   const status = wounded();
   const nodes = status.nodes.map((one) => (one.local ? one : { ...one, standing: 'fenced' as const }));
   const lastFailover = {
-    ...{ id: '2-2', node: 'node2', at: NOW, asked: false, services: [] },
-    ...{ notice: null, delay: 0, fence: 200, start: null },
+    id: '2-2',
+    node: 'node2',
+    at: NOW,
+    asked: false,
+    services: [],
+    notice: null,
+    delay: 0,
+    fence: 200,
+    start: null,
     why: 'cannot write /var/lib/picket/ledger: no space left on device (ENOSPC)',
   };
   const { troubles } = pageView({ ...status, nodes, lastFailover, waits: [], advice: [] }, []);
@@ -112,19 +119,25 @@ test('a migration has its progress, and is no trouble', () => {
 test('an earlier failover is told by the same rules as the last one', () => {
   const began = NOW - 3_600_000;
   const fence: FenceStatus = {
-    ...{
-      id: '5-2',
-      node: 'node2',
-      state: 'fenced',
-      by: 'node1',
-      method: 'ipmi',
-      began,
-      ended: began + 2_000,
-    },
-    ...{ attempts: 0, lastError: '', evidence: 'status read off twice', agentMs: 1_500 },
+    id: '5-2',
+    node: 'node2',
+    state: 'fenced',
+    by: 'node1',
+    method: 'ipmi',
+    began,
+    ended: began + 2_000,
+    attempts: 0,
+    lastError: '',
+    evidence: 'status read off twice',
+    agentMs: 1_500,
   };
   const event = (sequence: number, after: number, name: string, more: object = {}) => ({
-    ...{ sequence, at: began + after, name, node: 'node2', failover: '5-2', message: name },
+    sequence,
+    at: began + after,
+    name,
+    node: 'node2',
+    failover: '5-2',
+    message: name,
     ...more,
   });
   const events = [
@@ -169,7 +182,8 @@ test('a lock is one trouble', () => {
   const { view } = healthy();
   const wait = { what: 'the cluster is locked', since: NOW, until: null, ends: 'run: picket unlock' };
   const locked = healthy({
-    ...{ locked: { who: 'root', since: NOW }, waits: [wait] },
+    locked: { who: 'root', since: NOW },
+    waits: [wait],
     view: view && { ...view, mayStart: false, reason: 'the cluster is locked' },
   });
   expect(pageView(locked, []).troubles).toHaveLength(1);

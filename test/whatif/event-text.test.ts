@@ -1,9 +1,9 @@
 /** Events as people type them, and what they read when they mistype. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Happening } from '#src/whatif/event.ts';
-import { FORMS } from '#src/whatif/event-forms.ts';
-import { readEvents, WrongEvent } from '#src/whatif/event-text.ts';
+import type { Happening } from '#src/sim/whatif/event.ts';
+import { FORMS } from '#src/sim/whatif/event-forms.ts';
+import { readEvents, WrongEvent } from '#src/sim/whatif/event-text.ts';
 import { clusterXml, read } from './support.ts';
 
 const config = read(

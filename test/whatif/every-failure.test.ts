@@ -1,8 +1,8 @@
 /** `picket simulate --all`: which failures there are, what comes of them, and that what is said to help does help. */
 import { expect, test } from 'vitest';
-import type { EveryFailure, FailureOutcome } from '#src/whatif/every-failure.ts';
-import { failuresOf } from '#src/whatif/failures.ts';
-import { readPlayable, WrongQuestion, whatIfAnythingFails } from '#src/whatif/question.ts';
+import type { EveryFailure, FailureOutcome } from '#src/sim/whatif/every-failure.ts';
+import { failuresOf } from '#src/sim/whatif/failures.ts';
+import { readPlayable, WrongQuestion, whatIfAnythingFails } from '#src/sim/whatif/question.ts';
 import { clusterXml, read, type Written } from './support.ts';
 
 const GUEST = { rm: '<vm name="web0"/>' };

@@ -1,6 +1,6 @@
 /** What `picket simulate` foretells for small clusters: where services are in the end, and what a person has to do. */
 import { describe, expect, test } from 'vitest';
-import type { Today } from '#src/whatif/today.ts';
+import type { Today } from '#src/sim/whatif/today.ts';
 import { clusterXml, played, read, serviceOf, told } from './support.ts';
 
 const TWO_OUTLETS = {
@@ -112,8 +112,8 @@ describe('a service', () => {
 
   test('takes the time that it was given', async () => {
     const config = read(clusterXml());
-    const { simulate } = await import('#src/whatif/simulate.ts');
-    const { readEvents } = await import('#src/whatif/event-text.ts');
+    const { simulate } = await import('#src/sim/whatif/simulate.ts');
+    const { readEvents } = await import('#src/sim/whatif/event-text.ts');
     const events = readEvents(['web fails'], config);
     const startTimes = new Map([['service:web', 90_000]]);
     const result = await simulate({ config, today: undefined, events, startTimes });

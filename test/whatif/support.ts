@@ -3,10 +3,10 @@ import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
-import { readEvents } from '#src/whatif/event-text.ts';
-import type { ServiceOutcome, Simulated } from '#src/whatif/result.ts';
-import { simulate } from '#src/whatif/simulate.ts';
-import type { Today } from '#src/whatif/today.ts';
+import { readEvents } from '#src/sim/whatif/event-text.ts';
+import type { ServiceOutcome, Simulated } from '#src/sim/whatif/result.ts';
+import { simulate } from '#src/sim/whatif/simulate.ts';
+import type { Today } from '#src/sim/whatif/today.ts';
 
 export interface Written {
   readonly nodes?: number;

@@ -1,7 +1,7 @@
 /** Files that other versions and bad disks have written: read as what they are, or as damaged, and never thrown at. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asHistory, historyText } from '#src/cluster/api/config-history.ts';
+import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { readStored, writeStored } from '#src/wire/stored.ts';
 import { VERSION } from '#src/wire/version.ts';

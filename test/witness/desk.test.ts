@@ -1,10 +1,10 @@
 /** The witness answers who has the key, forgets nothing that it promised, and is not moved by what it has heard before. */
 import { expect, test } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
+import type { StoredVote } from '#src/membership/witness/rule.ts';
+import type { WitnessServer } from '#src/membership/witness/server.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import type { StoredVote } from '#src/witness/rule.ts';
-import type { WitnessServer } from '#src/witness/server.ts';
 import { handClock } from '../host/hand-clock.ts';
 import { epoch, incarnation } from '../membership/support/samples.ts';
 import { createAsker, witnessServer } from './support.ts';

@@ -1,7 +1,7 @@
 /** Who gets the vote: case by case, and never two sides at once. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Holder, judgeVote } from '#src/witness/rule.ts';
+import { type Holder, judgeVote } from '#src/membership/witness/rule.ts';
 import { epoch } from '../membership/support/samples.ts';
 
 const LEASE = 10_000;

@@ -1,13 +1,13 @@
 /** Nodes that ask a witness, without a network between them. */
 import type { Clock, Datagrams } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
+import type { StoredVote } from '#src/membership/witness/rule.ts';
+import { createWitnessServer, type WitnessServer } from '#src/membership/witness/server.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import type { StoredVote } from '#src/witness/rule.ts';
-import { createWitnessServer, type WitnessServer } from '#src/witness/server.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 export const KEYS = deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(3) }]);

@@ -1,6 +1,6 @@
 /** The subcommands of `picket` as data, out of the program itself: for man pages, completion and docs/commands.md. */
 import type { Argument, Command, Option } from 'commander';
-import { createProgram } from '#src/cli/program.ts';
+import { createProgram } from '#src/apps/cli/program.ts';
 
 export interface CommandFacts {
   /** As typed behind `picket`: `config push`. Empty for the program itself. */

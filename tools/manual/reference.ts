@@ -6,7 +6,7 @@ export function referencePage(commands: readonly CommandFacts[]): string {
   return [
     '# Commands of picket',
     '',
-    '<!-- Made from src/cli: vitest run test/cli/manual.test.ts -u -->',
+    '<!-- Made from src/apps/cli: vitest run test/cli/manual.test.ts -u -->',
     '',
     'What `picket COMMAND --help` prints, on one page. What the commands do in the cluster is told in [cli.md](cli.md) and the pages that',
     'it names.',

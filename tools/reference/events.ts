@@ -1,6 +1,6 @@
 /** The tables of docs/events.md. */
-import { EVENTS } from '#src/config/events/catalogue.ts';
-import { ABOUT, DATA } from '#src/config/events/fields.ts';
+import { EVENTS } from '#src/conditions/events/catalogue.ts';
+import { ABOUT, DATA } from '#src/conditions/events/fields.ts';
 import { code, table } from './markdown.ts';
 
 /** One table for each subject, then one of all fields. */

@@ -1,6 +1,6 @@
 /** The table of routes in docs/http-api.md, from the document that the API serves about itself. */
-import { openApi } from '#src/control/openapi.ts';
-import { ROUTES } from '#src/control/routes.ts';
+import { openApi } from '#src/api/openapi.ts';
+import { ROUTES } from '#src/api/routes.ts';
 import { code, table } from './markdown.ts';
 
 interface Schema {

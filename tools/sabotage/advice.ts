@@ -12,7 +12,7 @@ export const ADVICE: readonly Sabotage[] = [
     rules: ['S1', 'S2'],
     patches: [
       {
-        file: 'advice/picket.ts',
+        file: 'conditions/picket.ts',
         find: "return { ...picket('confirm-down', node, ...options), condition: { kind: 'node-is-off', node } };",
         replace: "return picket('confirm-down', node, ...options);",
       },
@@ -76,7 +76,7 @@ export const ADVICE: readonly Sabotage[] = [
     patches: [
 NOT_PROBED,
       {
-        file: 'advice/picket.ts',
+        file: 'conditions/picket.ts',
         find: "const condition: StepCondition = { kind: 'service-is-stopped', service, nodes };",
         replace:
           "const condition: StepCondition = { kind: 'repaired', what: `${service} ${nodes.join()}` };",

@@ -44,7 +44,7 @@ export const WAITING: readonly Sabotage[] = [
     rules: ['L2', 'S3'],
     patches: [
       {
-        file: 'witness/rule.ts',
+        file: 'membership/witness/rule.ts',
         find: "return refuse('the other side has the vote, and is heard');",
         replace: 'return grant;',
       },

@@ -1,8 +1,9 @@
 /** Checks operators' commands on services against the restrictions, and finds the node that `prefer` means. */
-import { messageOf } from '#src/advice/advise.ts';
-import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/cluster/api/commands.ts';
+
+import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lockAdvice, maintenanceAdvice } from '#src/cluster/ledger/directives.ts';
+import { messageOf } from '#src/conditions/advise.ts';
 import { fullName } from './queue.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);

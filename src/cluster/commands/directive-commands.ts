@@ -3,8 +3,8 @@
  * coordinator has them stored by all members; any other node asks it, and goes on asking the next one if it is to wait.
  */
 
-import { FORWARD_MS } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult, RestrictCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
+import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import {

@@ -1,7 +1,7 @@
 /** Operators' commands that this node passed on to the coordinator and that are not answered yet, for its status. */
 
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import type { Wait } from '#src/api/types/status.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { commandText } from './queue.ts';
 

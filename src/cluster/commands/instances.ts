@@ -3,7 +3,7 @@
  * in the command picks the one there. Pure but for the commands themselves.
  */
 
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 
 /** `instances`: all of the service. `isMember`: whether the node is there, so that its instance can follow. */

@@ -1,10 +1,8 @@
 /** Operators' commands on nodes: to fence one, and to confirm that one is down. */
 
-import { type Advice, advise, messageOf } from '#src/advice/advise.ts';
-import { confirmDown } from '#src/advice/picket.ts';
-import { FORWARD_MS } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/cluster/api/commands.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
@@ -17,6 +15,8 @@ import {
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
+import { confirmDown } from '#src/conditions/picket.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';

@@ -1,10 +1,10 @@
 /** Objections to operators' commands on services whose state would allow them: for service-commands.ts. */
 
-import { advise, messageOf } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { Step } from '#src/advice/step.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
+import { advise, messageOf } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { explain, type NodeRank } from '#src/resources/rules/placement.ts';
 import type { Obstacle } from '#src/resources/rules/relations.ts';

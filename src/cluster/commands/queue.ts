@@ -4,10 +4,10 @@
  * progress; commands that wait for their turn then are not begun any more.
  */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/cluster/api/commands.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

@@ -4,8 +4,8 @@
  * meant obeys it (reboot-executor.ts).
  */
 
-import { type ClusterRpc, FORWARD_MS } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult, RestrictCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
+import { type ClusterRpc, FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { directive, failing, isToReboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';

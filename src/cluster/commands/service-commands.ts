@@ -3,14 +3,14 @@
  * outcome, and answers in clusvcadm's terms. Commands on a service in transition wait.
  */
 
-import { advise, messageOf } from '#src/advice/advise.ts';
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { copiesFound, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
+import { advise, messageOf } from '#src/conditions/advise.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -3,19 +3,20 @@
  * on all of them at once, or on none. The coordinator also finds the first version of a cluster that never had one in
  * force, and waits for members that do not use the right one yet.
  */
-import type { Advice } from '#src/advice/advise.ts';
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ConfigPushCommand, ConfigPushResult } from '#src/cluster/api/commands.ts';
+import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import {
   type Configuration,
   type ConfigurationSource,
   nameOf,
   shortDigest,
-} from '#src/cluster/api/configuration.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+} from '#src/cluster/base/configuration.ts';
 import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -189,7 +190,9 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const done = await begun;
     if (!done.ok) return done;
     return withStarts(done, touched, {
-      ...{ services: deps.services, nextChange, clock },
+      services: deps.services,
+      nextChange,
+      clock,
       isNext: (service) => rollout.heldBack(service) !== undefined && waiting().length === 0,
       isCurrent: () => !stopped && record?.digest === digest,
     });
@@ -298,8 +301,15 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   }
 
   const first: FirstDeps = {
-    ...{ self, members, localConfig, clock, log: deps.log },
-    ...{ path: deps.path, ask: deps.ask, deadtime: deps.deadtime, nodeName: deps.nodeName },
+    self,
+    members,
+    localConfig,
+    clock,
+    log: deps.log,
+    path: deps.path,
+    ask: deps.ask,
+    deadtime: deps.deadtime,
+    nodeName: deps.nodeName,
     settle: ({ version, digest }) => {
       const by = "the nodes' own files";
       return submit(

@@ -1,7 +1,7 @@
 /** `picket config diff`: what a push of a file would do. Pure. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ConfigDiff, ConfigServiceDiff } from '#src/cluster/api/commands.ts';
-import type { Configuration, ReadFile } from '#src/cluster/api/configuration.ts';
+import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
+import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
@@ -52,7 +52,11 @@ function showService(delta: ServiceDelta, running: ClusterConfig, ledger: Ledger
   const owner = serviceEntry(ledger, service)?.owner ?? 0;
   const ids = (resources: ServiceDelta['stop']): readonly string[] => resources.map(({ id }) => id);
   return {
-    ...{ service, change, changed, settings, leftAlone },
+    service,
+    change,
+    changed,
+    settings,
+    leftAlone,
     owner: running.nodes.find(({ id }) => id === owner)?.name ?? null,
     stop: ids(delta.stop),
     start: ids(delta.start),

@@ -1,7 +1,7 @@
 /** Changes of the configuration between two states of the ledger, as events. Pure. */
 
-import { shortDigest } from '#src/cluster/api/configuration.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import { shortDigest } from '#src/cluster/base/configuration.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 
 export function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): readonly EventFields[] {

@@ -3,16 +3,16 @@
  * asks for it. The version in force replaces an older file, which would otherwise count at a start without a ledger.
  */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { ConfigName } from '#src/cluster/api/configuration.ts';
+import type { ConfigName } from '#src/cluster/base/configuration.ts';
 import {
   type Configuration,
   type ConfigurationSource,
   nameOf,
   type ReadFile,
   shortDigest,
-} from '#src/cluster/api/configuration.ts';
+} from '#src/cluster/base/configuration.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';

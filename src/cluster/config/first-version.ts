@@ -3,10 +3,10 @@
  * the highest one. After a cold start it takes up a newer file, when all members have the same one.
  */
 
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { ConfigName } from '#src/cluster/api/configuration.ts';
-import { shortDigest } from '#src/cluster/api/configuration.ts';
+import type { ConfigName } from '#src/cluster/base/configuration.ts';
+import { shortDigest } from '#src/cluster/base/configuration.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';

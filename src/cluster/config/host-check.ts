@@ -1,8 +1,8 @@
 /** Checks a cluster.xml against the hosts of the members. Each daemon looks at its own; nothing is changed. */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { ConfigCheck, ConfigNodeCheck, ConfigPushResult } from '#src/cluster/api/commands.ts';
-import type { TextToCheck } from '#src/cluster/api/configuration.ts';
+import type { ConfigCheck, ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';

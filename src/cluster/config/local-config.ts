@@ -3,14 +3,14 @@
  * uses a version only when the ledger says that it is in force, and stores its text before it says that it has it.
  */
 
-import type { ConfigName } from '#src/cluster/api/configuration.ts';
+import type { ConfigName } from '#src/cluster/base/configuration.ts';
 import {
   type Configuration,
   type ConfigurationSource,
   nameOf,
   type ReadFile,
   shortDigest,
-} from '#src/cluster/api/configuration.ts';
+} from '#src/cluster/base/configuration.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';

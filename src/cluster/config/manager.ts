@@ -3,8 +3,6 @@
  * node is one, and the answers for operators. The node itself only passes on events.
  */
 
-import type { Advice } from '#src/advice/advise.ts';
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
 import type {
   ConfigCheck,
   ConfigDiff,
@@ -13,14 +11,16 @@ import type {
   ConfigPushResult,
   ConfigRestoreCommand,
   ConfigVersion,
-} from '#src/cluster/api/commands.ts';
-import type { HistoryEntry } from '#src/cluster/api/config-history.ts';
-import type { Configuration, TextToCheck } from '#src/cluster/api/configuration.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+} from '#src/api/types/commands.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
+import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
@@ -247,8 +247,16 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const ledger = (): Ledger => membership().agreement.ledger;
       configCoordinator = createConfigCoordinator({
         ...parts,
-        ...{ self: self.id, view, localConfig, agents, ledger, nextChange, clock, log },
-        ...{ parse: source.parse, path: source.path },
+        self: self.id,
+        view,
+        localConfig,
+        agents,
+        ledger,
+        nextChange,
+        clock,
+        log,
+        parse: source.parse,
+        path: source.path,
         perform: (node, service, operation) => deps.rpc().order(view, node, service, operation),
         retired: () => retiredServices(localConfig.config, ledger()),
         unmanaged: (service) => isUnmanaged(ledger(), service),
@@ -315,7 +323,11 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     restore: (command) =>
       restoreVersion(
         {
-          ...{ source, nodeName, localConfig, push, history: source.store.history },
+          source,
+          nodeName,
+          localConfig,
+          push,
+          history: source.store.history,
           textOf: async (digest) => (await source.store.get(digest)) ?? fetch(digest),
         },
         command,

@@ -1,12 +1,12 @@
 /** Effects of a new cluster.xml on the services: which ones have to follow it, and what stands against it now. Pure. */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ChangingService, ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { disableWhenClean, needsCleaning } from '#src/cluster/services/clean-up.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';

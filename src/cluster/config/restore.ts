@@ -3,10 +3,10 @@
  * under the next number. `picket config restore --file` writes the version in force over the file on this node,
  * whichever that is by then: a proposed command must not mean something else a moment later.
  */
-import type { ConfigPushCommand, ConfigPushResult, ConfigRestoreCommand } from '#src/cluster/api/commands.ts';
-import type { HistoryEntry } from '#src/cluster/api/config-history.ts';
-import { type ConfigurationSource, nameOf } from '#src/cluster/api/configuration.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { ConfigPushCommand, ConfigPushResult, ConfigRestoreCommand } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
+import { type ConfigurationSource, nameOf } from '#src/cluster/base/configuration.ts';
 import type { LocalConfig } from './local-config.ts';
 
 export interface RestoreDeps {

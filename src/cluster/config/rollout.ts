@@ -4,7 +4,7 @@
  * service still has it. What is left to do is in the ledger, so the next coordinator goes on from there.
  */
 
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { type ChangingService, CONFIG_KEY, type ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';

@@ -1,6 +1,6 @@
 /** Services touched by a push that do not start: a version that is in force, but starts nothing, was not wanted. */
 
-import type { ConfigPushResult } from '#src/cluster/api/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 

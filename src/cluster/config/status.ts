@@ -1,12 +1,12 @@
 /** Waits in `picket status` for services that still run with an older config version. Pure. */
 
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { type ChangingService, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { disableWhenClean, needsCleaning } from '#src/cluster/services/clean-up.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';

@@ -1,9 +1,9 @@
 /** Duties of this node as coordinator of one view: fences lost nodes, then runs the services. Dropped with the view. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import {
@@ -221,7 +221,11 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
 
   const readiness = createClusterReadiness({
-    ...{ view, ledger, agents: deps.agents, submit: deps.submit, clock },
+    view,
+    ledger,
+    agents: deps.agents,
+    submit: deps.submit,
+    clock,
     changed: () => services.evaluate(),
   });
 
@@ -261,13 +265,26 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   const movesBlocked = (): string | undefined => startsBlocked() ?? missed();
   const drain = createDrain({
-    ...{ services, directives, config, members, clock, startsBlocked: movesBlocked },
+    services,
+    directives,
+    config,
+    members,
+    clock,
+    startsBlocked: movesBlocked,
   });
   const { leaving } = deps;
   /** Whether the witness answers, and would give its vote to those who stay when nodes leave. */
   const witnessed = (): boolean => deps.quorum.witness()?.reachable === true;
   const rebooting = createRebootCoordinator({
-    ...{ view, config, quorum: verdict, witnessed, directives, drain, leaving, nodeName, clock },
+    view,
+    config,
+    quorum: verdict,
+    witnessed,
+    directives,
+    drain,
+    leaving,
+    nodeName,
+    clock,
   });
 
   function changed(): void {
@@ -306,7 +323,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;
     if (!votesOf(config()).twoNode || config().nodes.length !== 2 || peer === undefined) return undefined;
     return createRaceController({
-      ...{ self, peer, config, clock },
+      self,
+      peer,
+      config,
+      clock,
       knowsLittle: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
       // Use the ledger without reports: what only this side has learned would make the two sides weigh differently.
       ledger: deps.ledgerBeforeReports,
@@ -335,7 +355,13 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   }
 
   const selfFences = createSelfFenceTimeouts({
-    ...{ self, view, config, ledger, fences, nodeName, clock },
+    self,
+    view,
+    config,
+    ledger,
+    fences,
+    nodeName,
+    clock,
     echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
   });
 

@@ -3,7 +3,7 @@
  * may act without them, it holds when both sides have met again, and the operator has to know that. Pure.
  */
 
-import type { CommandResult } from '#src/cluster/api/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';

@@ -1,7 +1,7 @@
 /** Call of DRBD's fence-peer handler, as the controller keeps it: its state, waiting handlers, and status texts. */
 
-import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/cluster/api/commands.ts';
-import type { Wait, Warning } from '#src/cluster/api/status.ts';
+import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/commands.ts';
+import type { Wait, Warning } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';

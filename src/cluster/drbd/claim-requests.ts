@@ -1,6 +1,6 @@
 /** Claims to fence live members: brought to the coordinator, decided there, carried out by a node that may. */
 
-import type { CommandResult } from '#src/cluster/api/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';

@@ -6,15 +6,15 @@
  * one claim. A wrong "it is off" would let two nodes write: what can't be proven stays frozen, visible in status.
  */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
 import type {
   CommandResult,
   DrbdControl,
   DrbdPeerHints,
   DrbdUseDataCommand,
-} from '#src/cluster/api/commands.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Wait, Warning } from '#src/cluster/api/status.ts';
+} from '#src/api/types/commands.ts';
+import type { Wait, Warning } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Clock, Drbd, DrbdResource, Files, Log, Millis } from '#src/host/ports.ts';
@@ -112,7 +112,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const known = (): readonly (KnownGround & { readonly name: string })[] =>
     deps.known().map((one) => ({ ...one, name: one.resource.attributes['resource'] ?? '' }));
   const inSync = createInSync({
-    ...{ files: deps.files, path: deps.inSyncPath, clock, log: deps.log },
+    files: deps.files,
+    path: deps.inSyncPath,
+    clock,
+    log: deps.log,
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
   const copies = createCopyTracker({ ...deps, known });
@@ -123,7 +126,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     lastInSync: inSync.last,
   });
   const factsDeps = {
-    ...{ ...deps, told: notes.told, isChosen: choice.isChosen },
+    ...deps,
+    told: notes.told,
+    isChosen: choice.isChosen,
     fencedAt: deps.fenceTimes.of,
     isConfigured: (resource: string) => known().some(({ name }) => name === resource),
     connectedSince,

@@ -2,10 +2,11 @@
  * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as UpToDate
  * and is promoted without the fence-peer handler, even if an operator has since chosen the other copy. Pure.
  */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import type { Step } from '#src/advice/step.ts';
+
 import type { ReplicaState } from '#src/agents/agent.ts';
 import type { CopyRecord, Divergence } from '#src/cluster/ledger/drbd-records.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** One node's copy of a resource. */

@@ -1,6 +1,6 @@
 /** Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them. */
 import type { Unready } from '#src/agents/agent.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
 import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import type { ClusterConfig } from '#src/config/model.ts';

@@ -3,7 +3,7 @@
  * to which resource. Stored in the run folder, as all of it is over when the host reboots.
  */
 
-import type { DrbdPeerHints } from '#src/cluster/api/commands.ts';
+import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import type { Files, Log } from '#src/host/ports.ts';
 
 export interface DrbdNote extends DrbdPeerHints {

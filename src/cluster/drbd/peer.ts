@@ -1,6 +1,6 @@
 /** Finds the node of cluster.xml that DRBD has lost as its peer, and the resource's connection to it. Pure. */
 
-import type { DrbdPeerHints } from '#src/cluster/api/commands.ts';
+import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';

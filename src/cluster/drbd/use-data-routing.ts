@@ -1,7 +1,8 @@
 /** Sends `picket drbd use-data` to the node whose copy is chosen. */
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { CommandResult, DrbdUseDataCommand } from '#src/cluster/api/commands.ts';
-import { USE_DATA_QUESTION } from '#src/cluster/api/member-questions.ts';
+
+import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { USE_DATA_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { findNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';

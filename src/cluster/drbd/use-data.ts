@@ -3,8 +3,8 @@
  * know: the one that is back alone has data that was current when it went, and its peer may have gone on. The decision is
  * stored in the ledger before DRBD acts on it, so that the other copy is never used again without a resync.
  */
-import type { CommandResult, DrbdUseDataCommand } from '#src/cluster/api/commands.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { type Clock, type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';

@@ -1,6 +1,6 @@
 /** Events when an operator restricts a node or the cluster, or lifts that. Pure. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import {
   byWhom,
   type DirectiveRecord,

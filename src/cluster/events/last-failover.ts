@@ -3,9 +3,9 @@
  * clocks of two nodes are never compared, and what can't be told stays open. Pure.
  */
 
-import { isSilence } from '#src/cluster/api/event-history.ts';
-import type { FailoverStatus } from '#src/cluster/api/fencing-status.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { isSilence } from '#src/cluster/base/event-history.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
@@ -56,7 +56,9 @@ export function lastFailover(
     lost === undefined ? { ms: recordedSilence(record) } : silenceBefore(lost, record.asked, all);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
   return {
-    ...{ id, node, asked: record.asked },
+    id,
+    node,
+    asked: record.asked,
     ...(record.answered !== undefined && { hostAnswered: true }),
     ...(record.hostSilent === true && { hostSilent: true }),
     ...(isMute(record) && { mute: true }),
@@ -107,7 +109,12 @@ function withoutFence(id: string, all: readonly Timed[]): Omit<FailoverStatus, '
   const fenced = all.find(({ event }) => event.name === 'node.fenced' && event.failover === id);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
   return {
-    ...{ id, asked: false, confirmed: true, notice: null, delay: null, fence: null },
+    id,
+    asked: false,
+    confirmed: true,
+    notice: null,
+    delay: null,
+    fence: null,
     start: starts?.took ?? null,
     services: starts?.services ?? [],
   };

@@ -1,7 +1,7 @@
 /** Differences between two states of the ledger, as events: so every member reports the same ones. */
 
-import type { EventFields, EventLog } from '#src/cluster/api/event-log.ts';
-import { numberedLine } from '#src/cluster/api/rgmanager-messages.ts';
+import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
+import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
 import { configEvents } from '#src/cluster/config/events.ts';
 import { type LetIn, letInNode } from '#src/cluster/fencing/fence-loop.ts';
 import { CONFIG_KEY, type ConfigRecord, readConfigRecord } from '#src/cluster/ledger/config-record.ts';

@@ -1,6 +1,6 @@
 /** Events of resources on this node. Pure. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 
 const DONE = { start: 'started', stop: 'stopped' } as const;

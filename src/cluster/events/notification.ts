@@ -1,6 +1,6 @@
 /** Content of a notification, for a program and for a webhook. Pure. */
 
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { harmless, oneLine } from '#src/config/harmless.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 

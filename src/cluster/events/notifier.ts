@@ -6,9 +6,9 @@
  * notification; events that only one node sees, by that node.
  */
 
-import type { EventFields, EventLog } from '#src/cluster/api/event-log.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
-import type { EventScope } from '#src/config/events/catalogue.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
+import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import type { ClusterConfig, NotifyConfig } from '#src/config/model.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
 import { bodyOf, environmentOf, matches, type Notification, shownTarget } from './notification.ts';

@@ -1,6 +1,6 @@
 /** Events about the state of a peer, and about a new view. Pure. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { took } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';

@@ -1,6 +1,6 @@
 /** Checks now and then whether other nodes' fence devices answer, and how fast, to know of a broken one in time. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
 import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';

@@ -1,6 +1,6 @@
 /** Result of the test of a node's fencing, path by path, from what the members found. Pure. */
 
-import type { FencePath, FenceTestResult } from '#src/cluster/api/commands.ts';
+import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { DeviceTest } from '#src/fencing/agents/device-test.ts';
 import { belongsTo, type KnownIdentity } from '#src/fencing/agents/identity.ts';
 

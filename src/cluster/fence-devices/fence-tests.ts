@@ -3,12 +3,12 @@
  * Devices are tried from one member after the other, as many BMCs allow few sessions. Nothing is switched.
  */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { FenceTestCommand, FenceTestResult } from '#src/cluster/api/commands.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { FenceQuestion } from '#src/cluster/api/member-questions.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { FenceQuestion } from '#src/cluster/base/member-questions.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';

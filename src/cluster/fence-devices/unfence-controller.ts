@@ -4,8 +4,8 @@
  * or a majority works without it, and its disks must be left alone. When the view ends, its agents are cancelled.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { HealthState } from '#src/cluster/ledger/health-records.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type UnfencePorts, unfenceOnce } from '#src/fencing/unfence.ts';

@@ -1,6 +1,6 @@
 /** Note for the next daemon of the same boot: the unfencing of this node is done. */
 
-import { type BootNotes, createBootNotes } from '#src/cluster/api/boot-note.ts';
+import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
 import type { Files, Log, Millis } from '#src/host/ports.ts';
 
 export interface UnfenceNote {

@@ -4,7 +4,7 @@
  * back.
  */
 
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -83,7 +83,10 @@ export function fenceAgentRunsOf({
   const { ports, log, catalog, events, self } = node;
   const confirmed = (): Promise<void> | undefined => membership().stallCheck.confirmed();
   return createFenceAgentRuns({
-    ...{ self: self.id, config, clock, confirmed },
+    self: self.id,
+    config,
+    clock,
+    confirmed,
     liveness,
     agreement: () => membership().agreement,
     restarting: () => membership().state === 'restarting',

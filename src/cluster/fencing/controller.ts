@@ -5,7 +5,7 @@
  * result counts only in the view for which it was begun: when that ends, the jobs are cancelled and their results void.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { type FenceRecord, fenceId, fenceKey, isOpen, readFence } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
@@ -377,7 +377,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       const why = `its watchdog has reset it, or it runs nothing any more: ${evidence}`;
       const data = { method: 'self', evidence };
       deps.emit({
-        ...{ name: 'fence.succeeded', node: name, data },
+        name: 'fence.succeeded',
+        node: name,
+        data,
         ...(run && { failover: run.id }),
         message: `${name} is recorded as off: ${evidence}`,
       });

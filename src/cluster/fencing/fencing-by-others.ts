@@ -3,7 +3,7 @@
  * have failed: a device may be reachable from some nodes only. All members know who tries before that one begins.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { FenceHelp, FenceWish, HelpAnswer } from '#src/fencing/fence-types.ts';
 import { longestRound } from '#src/fencing/one-round.ts';

@@ -4,7 +4,7 @@
  * operator's confirmation that it is down, or the end of the view, ends the attempt.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { fenceKey, readFence } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';

@@ -3,11 +3,11 @@
  * view until an operator lets it in or an hour has passed. Members stay, and so does a node whose vote is needed.
  */
 
-import { advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

@@ -1,6 +1,6 @@
 /** Turns the progress of a fence job into events for people. Pure; the fence controller writes the ledger. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
@@ -30,7 +30,10 @@ export function fenceEvent(
   { node, failover, agentOf, now }: FenceAbout,
 ): EventFields | undefined {
   const event = (name: EventFields['name'], message: string, data?: object): EventFields => ({
-    ...{ node, failover, name, message },
+    node,
+    failover,
+    name,
+    message,
     ...(data === undefined ? {} : { data: { ...data } }),
   });
   switch (progress.type) {

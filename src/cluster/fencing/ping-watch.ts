@@ -1,6 +1,6 @@
 /** Tries the ping targets now and then, so that one that never answers is known before two nodes lose each other. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';

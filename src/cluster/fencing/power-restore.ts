@@ -1,6 +1,6 @@
 /** Powers on fenced nodes whose coordinator did not live to do it. The ledger says which, and by which method. */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { type FenceRecord, fenceKey, fenceRecords } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';

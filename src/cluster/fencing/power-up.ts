@@ -5,8 +5,8 @@
  * if nobody has left it off on purpose.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';

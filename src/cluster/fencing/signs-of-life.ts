@@ -3,9 +3,9 @@
  * that it is off, and no advice proposes to. Pure.
  */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { confirmDown, picket, startDaemon } from '#src/advice/picket.ts';
-import type { Step } from '#src/advice/step.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { confirmDown, picket, startDaemon } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { isOnThisHost } from '#src/config/address-meanings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';

@@ -1,9 +1,10 @@
 /** Fences as status shows them: the history, and what is waited for while a node is lost. Pure. */
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import type { FenceStatus } from '#src/cluster/api/fencing-status.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+
+import type { FenceStatus } from '#src/api/types/fencing-status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

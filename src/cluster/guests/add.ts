@@ -1,13 +1,13 @@
 /** `picket guest add`: checks what speaks against the guest, adds it to cluster.xml, and pushes that. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { GuestAddCommand, GuestAddResult } from '#src/cluster/api/guest-commands.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { addGuest } from '#src/config/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
-import type { Finding, GuestReport } from '#src/guests/guest-types.ts';
+import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface AddingDeps {

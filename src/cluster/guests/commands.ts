@@ -4,29 +4,29 @@
  * the ledger would have to know.
  */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { GuestAddCommand, GuestControl, GuestsResult } from '#src/cluster/api/guest-commands.ts';
+import type { GuestAddCommand, GuestControl, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
   type FenceQuestion,
   type GuestQuestion,
   isGuestQuestion,
-} from '#src/cluster/api/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+} from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import { asFindings } from '#src/guests/as-findings.ts';
-import { findPeers, fitsHere } from '#src/guests/fits-here.ts';
-import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/guests/guest-types.ts';
-import { guestsHere } from '#src/guests/guests-here.ts';
-import { checkHost } from '#src/guests/host-check.ts';
-import { definedBy, judge, type NodeFits, type NodeGuests } from '#src/guests/judge.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { asFindings } from '#src/preflight/guests/as-findings.ts';
+import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
+import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/preflight/guests/guest-types.ts';
+import { guestsHere } from '#src/preflight/guests/guests-here.ts';
+import { checkHost } from '#src/preflight/guests/host-check.ts';
+import { definedBy, judge, type NodeFits, type NodeGuests } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
 export interface GuestCommandsDeps extends Pick<AddingDeps, 'configManager' | 'agents'> {

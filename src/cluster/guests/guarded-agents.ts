@@ -3,7 +3,7 @@
  * the guest's state is exchanged with the other nodes. The agent itself knows nothing of this.
  */
 import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/agents/agent.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 
 type Run = (operation: Operation) => Promise<OperationResult>;
 

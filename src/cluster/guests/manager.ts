@@ -1,7 +1,8 @@
 /** Everything about guests on one node: operators' commands, the guard for libvirt's hook, shared definitions. */
 
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import type { GuestControl } from '#src/cluster/api/guest-commands.ts';
+import type { GuestControl } from '#src/api/types/guest-commands.ts';
+import type { Warning } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
   DEFINITION_QUESTION,
   type FenceQuestion,
@@ -9,18 +10,17 @@ import {
   RUNNING_QUESTION,
   STORE_QUESTION,
   SYNC_QUESTION,
-} from '#src/cluster/api/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+} from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { guestName, isGuestKey, nextGuestRecord, PARTS } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
-import { libvirtOf, runsHere } from '#src/guests/definition-here.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
+import { libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCare, type NodeGuestCare, runsThere } from './care.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';

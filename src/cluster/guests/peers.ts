@@ -1,6 +1,6 @@
 /** Exchanges the state of guests with the other members, and records it in the ledger. */
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import { DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION } from '#src/cluster/api/member-questions.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION } from '#src/cluster/base/member-questions.ts';
 import {
   guestKey,
   guestRecord,
@@ -11,9 +11,9 @@ import {
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import { factReport } from '#src/cluster/ledger/publisher.ts';
-import type { HostGuests } from '#src/guests/guest-types.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
+import type { HostGuests } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface PeersDeps {

@@ -6,9 +6,9 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { type DiskImage, declaredBackings, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
-import { findNewerImage, findSkippedBacking, type ImageToStart } from '#src/guests/newer-images.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
+import { type DiskImage, declaredBackings, diskImages, withImagesOf } from '#src/libvirt/disk-images.ts';
+import { findNewerImage, findSkippedBacking, type ImageToStart } from '#src/libvirt/newer-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { supersededDisks } from './sync-rules.ts';
 

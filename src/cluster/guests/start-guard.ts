@@ -4,11 +4,11 @@
  * its disks. Pure.
  */
 
-import { type Advice, advise, messageOf } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { GuestVerdict } from '#src/cluster/api/guest-commands.ts';
+import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
+import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -1,9 +1,9 @@
 /** What the steps that synchronize one guest with the cluster have in common. */
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
-import type { libvirtOf } from '#src/guests/definition-here.ts';
 import type { Clock, Commands, Files } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { Baselines } from './baselines.ts';
 import type { Peers } from './peers.ts';

@@ -5,16 +5,16 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { guardedConsoles } from '#src/guests/console-passwords.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type DiskImage, diskImages, withImagesOf } from '#src/libvirt/disk-images.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import {
   defineHere,
   definitionWithPasswords,
   type LocalGuest,
   readGuest,
-} from '#src/guests/definition-here.ts';
-import { type DiskImage, diskImages, withImagesOf } from '#src/guests/disk-images.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { NodeId } from '#src/membership/types.ts';
+} from '#src/preflight/guests/definition-here.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 import { definitionAction, differingDisks, outdatedDisks, usedDisks } from './sync-rules.ts';

@@ -1,8 +1,8 @@
 /** One round of synchronization between the local libvirt and the cluster, for one guest. */
 import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { type LocalGuest, readGuest, runsHere } from '#src/guests/definition-here.ts';
-import type { DiskImage } from '#src/guests/disk-images.ts';
+import type { DiskImage } from '#src/libvirt/disk-images.ts';
+import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/definition-here.ts';
 import type { SyncContext } from './sync-context.ts';
 import {
   disksInUse,

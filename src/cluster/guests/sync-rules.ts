@@ -1,6 +1,6 @@
 /** Decides which of two definitions of a guest is the newer one, and tracks the images that its disks use. Pure. */
 import type { GuestRecord, UsageRecord, UsedDisk } from '#src/cluster/ledger/guest-records.ts';
-import type { DiskImage } from '#src/guests/disk-images.ts';
+import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import type { Baseline } from './baselines.ts';
 
 export interface DefinitionFacts {

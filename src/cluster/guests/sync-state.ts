@@ -2,16 +2,17 @@
  * Synchronizes the snapshot metadata and the firmware state of a guest. Both belong to the node that ran the guest last.
  * Other nodes get them only when the guest arrives, so that an operator cannot revert a snapshot of an image that is in use.
  */
-import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
-import type { LocalGuest } from '#src/guests/definition-here.ts';
-import { firmwarePaths, readFirmware, writeFirmware } from '#src/guests/firmware-state.ts';
+
 import {
   defineSnapshots,
   readSnapshots,
   removeSnapshots,
   type Snapshot,
   snapshotId,
-} from '#src/guests/snapshot-metadata.ts';
+} from '#src/cluster/guests/snapshot-metadata.ts';
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { LocalGuest } from '#src/preflight/guests/definition-here.ts';
+import { firmwarePaths, readFirmware, writeFirmware } from '#src/preflight/guests/firmware-state.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 

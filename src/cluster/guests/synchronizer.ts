@@ -5,10 +5,10 @@
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import { libvirtFiles, libvirtOf } from '#src/guests/definition-here.ts';
-import type { DiskImage } from '#src/guests/disk-images.ts';
-import { firmwarePaths } from '#src/guests/firmware-state.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { DiskImage } from '#src/libvirt/disk-images.ts';
+import { libvirtFiles, libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';

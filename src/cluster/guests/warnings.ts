@@ -1,17 +1,17 @@
 /** Warns in status for as long as a guest would lose state, or could not start, if it moved. */
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import { guardedConsoles } from '#src/guests/console-passwords.ts';
-import { definitionFile, definitionWithPasswords } from '#src/guests/definition-here.ts';
-import { firmwarePaths } from '#src/guests/firmware-state.ts';
-import { standbyFindings } from '#src/guests/fits-here.ts';
-import type { Finding } from '#src/guests/guest-types.ts';
-import { hasManagedSave } from '#src/guests/host-bound-state.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
+import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
+import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
+import { standbyFindings } from '#src/preflight/guests/fits-here.ts';
+import type { Finding } from '#src/preflight/guests/guest-types.ts';
+import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
 import type { SyncResult } from './sync-guest.ts';

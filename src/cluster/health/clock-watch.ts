@@ -1,5 +1,5 @@
 /** Compares the clocks of the other nodes with this one's, and remembers since when they differ. */
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -1,6 +1,6 @@
 /** Where to look when a link has a fault, and the command that shows whether it is mended. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import type { Step } from '#src/advice/step.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface LinkTrouble {

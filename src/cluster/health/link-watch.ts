@@ -1,8 +1,8 @@
 /** Tells of links that go down and come up, and names the fault, once it has lasted for two looks a keepalive apart. */
 
-import { advise } from '#src/advice/advise.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
+import { advise } from '#src/conditions/advise.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';

@@ -1,5 +1,5 @@
 /** Tells the other members what this node has found wrong with itself, once it has lasted for two looks. */
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { Warning } from '#src/api/types/status.ts';
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import {
   sameWarnings,

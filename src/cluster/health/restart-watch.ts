@@ -1,6 +1,7 @@
 /** Daemons of other nodes that end and are started again and again: each start is a new incarnation of the same boot. */
-import { advise } from '#src/advice/advise.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+
+import type { Warning } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 

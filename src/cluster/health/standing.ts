@@ -1,8 +1,9 @@
 /** Warnings about other nodes that follow from what their heartbeats say: clocks that differ, hosts that stood still. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { Step } from '#src/advice/step.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+
+import type { Warning } from '#src/api/types/status.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { took } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';

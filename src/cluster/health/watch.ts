@@ -1,7 +1,7 @@
 /** Runs the checks of `<health>` on this node, each at its interval, and tells the coordinator what has changed. */
 
 import { lookAtCarrier } from '#src/agents/carrier-look.ts';
-import type { EventFields } from '#src/cluster/api/event-log.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import {
   type HealthRecord,
   type HealthState,
@@ -124,7 +124,10 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   }
 
   const publisher = createPublisher({
-    ...{ key: healthKey(deps.self), epoch: deps.epoch, tell: deps.tell, clock },
+    key: healthKey(deps.self),
+    epoch: deps.epoch,
+    tell: deps.tell,
+    clock,
     fact: record,
     isStored: (mine) => sameHealth(mine, healthRecord(deps.ledger(), deps.self)),
   });

@@ -3,8 +3,8 @@
  * one that lifts a restriction counts when every member has stored it.
  */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -10,22 +10,36 @@ import { type FenceRecord, isServiceKey } from './records.ts';
 type Fields<T> = Readonly<Record<keyof T, true>>;
 
 const SERVICE: Fields<ServiceEntry> = {
-  ...{ state: true, foreignState: true, owner: true, migration: true, lastOwner: true, after: true },
-  ...{ target: true, targetBy: true, held: true, frozen: true, restarts: true, failedOn: true, notTo: true },
-  ...{
-    unsteady: true,
-    partial: true,
-    choice: true,
-    stoppedFor: true,
-    frozenBy: true,
-    told: true,
-    since: true,
-    why: true,
-  },
+  state: true,
+  foreignState: true,
+  owner: true,
+  migration: true,
+  lastOwner: true,
+  after: true,
+  target: true,
+  targetBy: true,
+  held: true,
+  frozen: true,
+  restarts: true,
+  failedOn: true,
+  notTo: true,
+  unsteady: true,
+  partial: true,
+  choice: true,
+  stoppedFor: true,
+  frozenBy: true,
+  told: true,
+  since: true,
+  why: true,
 };
 
 const NODE: Fields<NodeRecord> = {
-  ...{ standing: true, incarnation: true, since: true, why: true, byTime: true, before: true },
+  standing: true,
+  incarnation: true,
+  since: true,
+  why: true,
+  byTime: true,
+  before: true,
 };
 
 const FENCE: Fields<FenceRecord> = {
@@ -40,22 +54,31 @@ const FENCE: Fields<FenceRecord> = {
   why: true,
   silent: true,
   silence: true,
-  ...{ agentMs: true, offMs: true, began: true, ended: true, attempts: true, lastError: true, retryAt: true },
-  ...{
-    evidence: true,
-    alreadyOff: true,
-    resumed: true,
-    restore: true,
-    helper: true,
-    unanswered: true,
-    answered: true,
-    hostSilent: true,
-    booted: true,
-  },
+  agentMs: true,
+  offMs: true,
+  began: true,
+  ended: true,
+  attempts: true,
+  lastError: true,
+  retryAt: true,
+  evidence: true,
+  alreadyOff: true,
+  resumed: true,
+  restore: true,
+  helper: true,
+  unanswered: true,
+  answered: true,
+  hostSilent: true,
+  booted: true,
 };
 
 const CONFIG: Fields<ConfigRecord> = {
-  ...{ version: true, digest: true, at: true, by: true, why: true, changing: true },
+  version: true,
+  digest: true,
+  at: true,
+  by: true,
+  why: true,
+  changing: true,
 };
 
 function knownOf(key: string): Readonly<Record<string, true>> | undefined {

@@ -1,6 +1,6 @@
 /** The last proof that a node can be fenced: a test (`fence-test:ID` in the ledger), or a real fence. Pure. */
 
-import type { FencingProof } from '#src/cluster/api/fencing-status.ts';
+import type { FencingProof } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { fenceRecords } from './records.ts';

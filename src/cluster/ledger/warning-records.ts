@@ -2,8 +2,9 @@
  * What a node has found wrong with itself, such as its cluster.xml, kept in the ledger (`warnings:ID`): whoever asks another
  * node reads it there as well. Pure.
  */
-import type { Step } from '#src/advice/step.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+
+import type { Warning } from '#src/api/types/status.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** Value of the record. */
@@ -21,7 +22,8 @@ export function warningsKey(node: NodeId): string {
 
 export function warningsRecord(warnings: readonly Warning[]): WarningsRecord {
   const told = warnings.slice(0, MOST).map(({ text, steps, since, subject }) => ({
-    ...{ text: text.slice(0, LONGEST), steps },
+    text: text.slice(0, LONGEST),
+    steps,
     ...(typeof since === 'number' && { since }),
     ...(typeof subject === 'string' && { subject: subject.slice(0, LONGEST) }),
   }));

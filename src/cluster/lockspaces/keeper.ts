@@ -2,8 +2,8 @@
  * The lockspaces of this node: tells the coordinator which its kernel has, who wants to join or leave, and has the kernel do what the
  * coordinator says. One order at a time, and only from the coordinator of the active view.
  */
-import { picket } from '#src/advice/picket.ts';
-import { commandLine } from '#src/advice/step.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import {
   type Cancel,

@@ -1,7 +1,8 @@
 /** What status shows of the lockspaces, by what the coordinator has seen of them on all members. Pure. */
-import { picket } from '#src/advice/picket.ts';
-import { commandLine } from '#src/advice/step.ts';
-import type { LockspaceStatus, Wait } from '#src/cluster/api/status.ts';
+
+import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LockspacePlan } from './plan.ts';
@@ -52,7 +53,10 @@ function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
   const waitsFor = isRunning ? [] : plan.waitsFor.map(nodeName);
   const last = before.find((one) => one.name === name && one.state === state);
   return {
-    ...{ name, state, nodes: nodes.map(nodeName), waitsFor },
+    name,
+    state,
+    nodes: nodes.map(nodeName),
+    waitsFor,
     since: last?.since ?? now,
     why: isRunning ? '' : whyBlocked(plan, input),
   };

@@ -3,8 +3,8 @@
  * changes, what happens to the services here without it, and the ping targets of two nodes.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Wait, WitnessStatus } from '#src/cluster/api/status.ts';
+import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';

@@ -4,9 +4,9 @@
  * are stopped.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import { QUORUM_DISSOLVED } from '#src/cluster/api/rgmanager-messages.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
+import { QUORUM_DISSOLVED } from '#src/cluster/base/rgmanager-messages.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';

@@ -3,8 +3,8 @@
  * witness's, asks for that one in time, and tells when the verdict on the active view may have changed.
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { Wait, WitnessStatus } from '#src/cluster/api/status.ts';
+import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Datagrams, Log, Random } from '#src/host/ports.ts';

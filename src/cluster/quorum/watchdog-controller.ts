@@ -13,9 +13,9 @@
  * the watchdog is opened once, which the last daemon's note tells (watchdog-note.ts).
  */
 
-import type { EventFields } from '#src/cluster/api/event-log.ts';
-import type { WatchdogStatus } from '#src/cluster/api/fencing-status.ts';
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
+import type { Wait } from '#src/api/types/status.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredTerms,
@@ -187,7 +187,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const supportedAt = deps.supportedAt();
     const { patience, strict } = care;
     const verdict = judgeFeeding({
-      ...{ now, patience, strict, supportedAt },
+      now,
+      patience,
+      strict,
+      supportedAt,
       owns: owns(),
       mustStop: deps.mustStop(),
     });
@@ -259,7 +262,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   }
 
   const publisher = createPublisher({
-    ...{ key: watchdogKey(deps.self), epoch: deps.epoch, tell: deps.tell, clock },
+    key: watchdogKey(deps.self),
+    epoch: deps.epoch,
+    tell: deps.tell,
+    clock,
     fact: terms,
     isStored: (mine) => sameTerms(mine, watchdogTerms(deps.ledger(), deps.self)),
   });

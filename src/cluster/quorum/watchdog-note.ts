@@ -1,6 +1,6 @@
 /** Note for the next daemon of the same boot about the watchdog that goes on between them. */
 
-import { type BootNotes, createBootNotes } from '#src/cluster/api/boot-note.ts';
+import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
 import type { Files, Log, Millis } from '#src/host/ports.ts';
 
 export interface WatchdogNote {

@@ -2,10 +2,11 @@
  * Gives out this host's part of a report, and fetches those of other members. A part is gathered by a program of its own,
  * one at a time, and travels in pieces: no message is long enough to hold up another one.
  */
-import type { ClusterRpc } from '#src/cluster/api/cluster-rpc.ts';
-import { REPORT_QUESTION } from '#src/cluster/api/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/api/node-deps.ts';
-import type { ReportAnswer, ReportControl, ReportRequest } from '#src/cluster/api/report.ts';
+
+import type { ReportAnswer, ReportControl, ReportRequest } from '#src/api/types/report.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { REPORT_QUESTION } from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';

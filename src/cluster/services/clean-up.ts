@@ -1,8 +1,8 @@
 /** The way out of `failed` and `error`, which needs a person: the same text and commands everywhere. Pure. */
 
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import { disableCleaned, picket } from '#src/advice/picket.ts';
-import { commandLine, type Step } from '#src/advice/step.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { disableCleaned, picket } from '#src/conditions/picket.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Copies } from './copies.ts';

@@ -7,7 +7,7 @@
  * that service. When the view ends, all this is dropped: the next coordinator goes on from the ledger and the reports.
  */
 
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
 import type { Restricts, Submit } from '#src/cluster/ledger/directive-effects.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';

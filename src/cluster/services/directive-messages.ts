@@ -1,6 +1,6 @@
 /** Messages to operators about standby and reboots, one line each. Pure. */
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import type { ResultCode } from '#src/cluster/api/result-code.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { Left } from './drain.ts';
 
 const SHOWN = 5;

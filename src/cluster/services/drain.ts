@@ -4,10 +4,10 @@
  * own instances: what they are the base of (a mirrored disk) is still of use to the others.
  */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';

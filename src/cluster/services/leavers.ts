@@ -1,12 +1,12 @@
 /** Waits of leaving nodes, as every member sees them: services that have to stay or are still moving away. Pure. */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -3,7 +3,7 @@
  * runs the service, whatever they answered. After a change of the coordinator only the last part is left to do.
  */
 
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';

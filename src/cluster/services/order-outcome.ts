@@ -1,5 +1,5 @@
 /** Turns a member's answer to an order into an event for the service's state machine. Pure. */
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

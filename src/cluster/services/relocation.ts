@@ -4,7 +4,7 @@
  * every other move is a stop and a start elsewhere.
  */
 
-import type { Wait } from '#src/cluster/api/status.ts';
+import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -2,7 +2,7 @@
  * Has a host reset that nothing else mends, once it is empty: another member fences it, as no host can end what its own
  * kernel holds. The directive `reboot:ID` says so (directive-records.ts); one that is read late resets nobody.
  */
-import type { CommandResult, FenceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';

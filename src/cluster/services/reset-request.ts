@@ -1,5 +1,5 @@
 /** Asks, on the host that it is about, for the reset that alone mends it: once in each view, and until somebody can carry it out. */
-import type { CommandResult } from '#src/cluster/api/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { directive, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';

@@ -3,10 +3,10 @@
  * stores it. Whether a service migrates at all is in the ledger.
  */
 
-import { advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
-import { endsWhen, type MigrationProgressStatus, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type MigrationProgressStatus, type Wait } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

@@ -2,7 +2,7 @@
  * Probes this node for services that it does not own, one service at a time, and reports a finding to the coordinator.
  * A report only raises a doubt: the coordinator probes again through the order queue before it acts (order-runner.ts).
  */
-import type { StrayCopy } from '#src/cluster/api/doctor.ts';
+import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import type { Tell } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';

@@ -1,8 +1,6 @@
 /** Builds the document of `picket status` from the ledger and from what this node sees. Pure. */
 
-import { advise } from '#src/advice/advise.ts';
-import { wayBack } from '#src/advice/way-back.ts';
-import type { WatchdogStatus } from '#src/cluster/api/fencing-status.ts';
+import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import {
   endsWhen,
   type MigrationProgressStatus,
@@ -13,7 +11,7 @@ import {
   type Wait,
   type Warning,
   type WitnessStatus,
-} from '#src/cluster/api/status.ts';
+} from '#src/api/types/status.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits } from '#src/cluster/fencing/status.ts';
@@ -23,6 +21,8 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { wayBack } from '#src/conditions/way-back.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';

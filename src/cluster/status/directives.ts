@@ -1,8 +1,5 @@
 /** Operators' restrictions in status: who ordered them and when, and what waits for their end. Pure. */
 
-import { advise, joined } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { Step } from '#src/advice/step.ts';
 import {
   endsWhen,
   type NodeStatus,
@@ -10,7 +7,7 @@ import {
   type StatusDocument,
   type Wait,
   type Warning,
-} from '#src/cluster/api/status.ts';
+} from '#src/api/types/status.ts';
 import {
   byWhom,
   type DirectiveRecord,
@@ -23,6 +20,9 @@ import {
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
+import { advise, joined } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';

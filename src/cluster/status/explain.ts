@@ -1,9 +1,10 @@
 /** `picket explain`: where a service could run and why, and what it waits for, as the coordinator sees it. */
-import { advise } from '#src/advice/advise.ts';
-import type { ExplainResult } from '#src/cluster/api/commands.ts';
-import type { Explanation } from '#src/cluster/api/status.ts';
+
+import type { ExplainResult } from '#src/api/types/commands.ts';
+import type { Explanation } from '#src/api/types/status.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
+import { advise } from '#src/conditions/advise.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import type { NodeId } from '#src/membership/types.ts';

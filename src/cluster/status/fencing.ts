@@ -1,13 +1,13 @@
 /** Whether each node could be fenced now, and which devices prevent it, for status. Pure. */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { NodeFencing } from '#src/cluster/api/fencing-status.ts';
-import type { Warning } from '#src/cluster/api/status.ts';
+import type { NodeFencing } from '#src/api/types/fencing-status.ts';
+import type { Warning } from '#src/api/types/status.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

@@ -1,6 +1,6 @@
 /** Services as a node without a view shows them: what it knows may be out of date, so none is called started. Pure. */
 
-import type { ServiceStatus } from '#src/cluster/api/status.ts';
+import type { ServiceStatus } from '#src/api/types/status.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeRecord } from '#src/membership/types.ts';

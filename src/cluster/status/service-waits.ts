@@ -1,10 +1,10 @@
 /** Waits of services for status: for a node that can take them, or for others that have to stop before. Pure. */
 
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { cleanUp, needsCleaning } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';

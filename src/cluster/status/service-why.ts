@@ -1,10 +1,11 @@
 /** Why a service is in its state, for the table of services: an operator who wants it down is named, with the way back. Pure. */
-import type { Advice } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { commandLine } from '#src/advice/step.ts';
+
 import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
+import type { Advice } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';

@@ -1,8 +1,6 @@
 /** Why a node has no view yet, for status: which nodes it waits for, and what ends that. Pure. */
 
-import { type Advice, advise, joined } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import {
   confirmByHand,
@@ -11,6 +9,8 @@ import {
   signOfPower,
   whatIsSeen,
 } from '#src/cluster/fencing/signs-of-life.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';

@@ -1,6 +1,6 @@
 /** The part of status for `picket status --timing`. Pure. */
 
-import type { TimingStatus } from '#src/cluster/api/status.ts';
+import type { TimingStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Quantiles } from '#src/membership/histogram.ts';
 import { type LinkTiming, proposeTiming } from '#src/membership/link-timing.ts';

@@ -1,8 +1,8 @@
 /** Services that start and do not stay up, for status. Pure. */
 
-import { advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import { endsWhen, type ServiceStatus, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type ServiceStatus, type Wait } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';

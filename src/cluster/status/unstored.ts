@@ -1,7 +1,7 @@
 /** Nodes that are alive and can't store their ledger, mostly for a full disk: without them no view is formed. Pure. */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { endsWhen, type Wait } from '#src/cluster/api/status.ts';
+import { endsWhen, type Wait } from '#src/api/types/status.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';

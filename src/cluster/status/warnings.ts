@@ -1,5 +1,5 @@
 /** All standing warnings of a status document, with their commands and times as far as they are known. Pure. */
-import type { StatusDocument, Warning } from '#src/cluster/api/status.ts';
+import type { StatusDocument, Warning } from '#src/api/types/status.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';

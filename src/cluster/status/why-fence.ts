@@ -1,10 +1,11 @@
 /** The last fence of a node, for `picket why`: what was known, what was done, how far it is, and the way out. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import type { Why } from '#src/cluster/api/status.ts';
+
+import type { Why } from '#src/api/types/status.ts';
 import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

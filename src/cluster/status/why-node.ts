@@ -1,11 +1,12 @@
 /** Why a node is a member, lost, fenced, away or waiting, and what to do about it. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import type { Step } from '#src/advice/step.ts';
-import { wayBack } from '#src/advice/way-back.ts';
-import type { StatusDocument, Wait, Why } from '#src/cluster/api/status.ts';
+
+import type { StatusDocument, Wait, Why } from '#src/api/types/status.ts';
 import { type Sight, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { byWhom, isToReboot, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
+import { wayBack } from '#src/conditions/way-back.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -36,7 +37,10 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
   const known = new Set(found.next.flatMap(({ steps }) => steps.map(typed)));
   const others = own.filter(({ steps = [] }) => !steps.every((step) => known.has(typed(step))));
   return {
-    ...{ about: 'node', name: node.name, is: found.is, since: found.since },
+    about: 'node',
+    name: node.name,
+    is: found.is,
+    since: found.since,
     because: [...new Set([...found.because, ...others.map(({ what }) => what)])],
     next: [...found.next, ...others.map(endOf)],
     known: fenceFacts(node.id, input),
@@ -68,7 +72,9 @@ function judge(node: NodeConfig, input: WhyInput): Finding {
       const held =
         waiting.length === 0 ? [] : [`${waiting.join(', ')} wait${one(waiting)} until it is fenced`];
       return {
-        ...{ is: 'is lost', since, because: [why, ...held, ...fenceProgress(id, input)] },
+        is: 'is lost',
+        since,
+        because: [why, ...held, ...fenceProgress(id, input)],
         next: fenceWayOut(id, input),
       };
     }

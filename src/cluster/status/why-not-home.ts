@@ -1,8 +1,9 @@
 /** Why a running service stays where it is, though its failover domain prefers another node. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { Explanation } from '#src/cluster/api/status.ts';
+
+import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';

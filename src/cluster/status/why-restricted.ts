@@ -1,7 +1,5 @@
 /** What operators have said that keeps Picket from acting on a service, and what ends it. Pure. */
 
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
 import {
   byWhom,
   type DirectiveRecord,
@@ -11,6 +9,8 @@ import {
   MAINTENANCE,
 } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';

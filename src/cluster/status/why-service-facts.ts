@@ -1,5 +1,5 @@
 /** What the ledger remembers of a service: who said what, why a node was chosen, what failed. Pure. */
-import type { Why } from '#src/cluster/api/status.ts';
+import type { Why } from '#src/api/types/status.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { Choice, ServiceEntry } from '#src/resources/service-entry.ts';

@@ -1,11 +1,12 @@
 /** Why a service runs where it does, or doesn't run, and what to do about it. Pure. */
-import { type Advice, advise } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
-import type { Explanation, Why } from '#src/cluster/api/status.ts';
+
+import type { Explanation, Why } from '#src/api/types/status.ts';
 import { isCutOff } from '#src/cluster/fencing/signs-of-life.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { mayRunOn, NOT_STARTED, newEntry } from '#src/resources/rules/service-record.ts';

@@ -3,8 +3,8 @@
  * also after a restart; only where a service could go is asked of the coordinator.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterControl, WhyResult } from '#src/cluster/api/commands.ts';
-import type { Explanation, Why } from '#src/cluster/api/status.ts';
+import type { ClusterControl, WhyResult } from '#src/api/types/commands.ts';
+import type { Explanation, Why } from '#src/api/types/status.ts';
 import type { Sight } from '#src/cluster/fencing/signs-of-life.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceNear } from '#src/config/no-service.ts';

@@ -39,7 +39,9 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     failed: (service, resource, reason) => performer.recovery.failed(local(service), resource, reason),
   });
   const groundwork = createGroundwork({
-    ...{ registry: deps.registry, runner, clock },
+    registry: deps.registry,
+    runner,
+    clock,
     migrates: (service) => deps.migrates?.(service) ?? false,
     isUnmanaged: (service) => deps.isUnmanaged?.(service) ?? false,
     forbids: () => deps.forbidsGroundwork?.(),

@@ -1,7 +1,7 @@
 /** Operator's commands that a service accepts in each state (rgmanager's table), and the messages for refused ones. */
 
-import { type Advice, advise, messageOf } from '#src/advice/advise.ts';
-import { picket } from '#src/advice/picket.ts';
+import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 import type { OperatorEvent, Refusal, RefusalCode, ServiceEvent } from './service-events.ts';
 

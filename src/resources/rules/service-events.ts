@@ -1,5 +1,5 @@
 /** Events of a service and the orders that follow: the interface between the coordinator and service-machine.ts. */
-import type { Step } from '#src/advice/step.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Choice, LocalState, ServiceEntry, ServicePart } from '#src/resources/service-entry.ts';

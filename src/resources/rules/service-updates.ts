@@ -39,7 +39,10 @@ export function placed(entry: Context, event: EventOf<'start'>): Patch {
     targetBy: wished ? entry.targetBy : undefined,
     after: undefined,
     choice: event.choice && {
-      ...{ node: event.node, at: event.by.now, from: entry.lastOwner, cause: entry.stoppedFor ?? entry.why },
+      node: event.node,
+      at: event.by.now,
+      from: entry.lastOwner,
+      cause: entry.stoppedFor ?? entry.why,
       ...event.choice,
     },
     why: event.why,

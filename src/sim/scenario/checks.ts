@@ -2,7 +2,7 @@
  * Claims of a scenario about the moment at which they stand: `service web runs on node2`, `node1 is lost`. They keep a
  * recorded log honest: they are written by hand and judged against what is really so, or against what daemons say.
  */
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import { choice, count, either, node, nodes, service, text } from './codecs.ts';
 import { DISK_FORMS, type DiskCheck, judgeDisk } from './disk.ts';

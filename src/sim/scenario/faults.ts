@@ -2,7 +2,7 @@
  * Single faults of random scenarios, and how each usually ends: a cable is plugged in again, a disk is exchanged, a
  * daemon started. WEIGHTED says how often each kind comes.
  */
-import type { ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, DeviceMode, DiskMode, Manner } from '#src/sim/action.ts';
 import type { Dice } from '#src/sim/random.ts';

@@ -35,7 +35,9 @@ describe('for people', () => {
     expect(vms).toMatchObject({ name: 'vms', disks: ['UpToDate', 'Inconsistent'] });
     expect(vms?.connections).toEqual([
       {
-        ...{ ...peer, name: 'alpha', peerDisks: ['UpToDate', 'UpToDate'] },
+        ...peer,
+        name: 'alpha',
+        peerDisks: ['UpToDate', 'UpToDate'],
         resyncs: [{ state: 'SyncTarget', done: 12.3 }],
       },
       { ...peer, name: 'bravo', state: 'Connecting', peerRole: 'Unknown', peerDisks: [] },

@@ -38,7 +38,10 @@ function followed() {
   const watch = createDrbdWatch({ clock, commands }, drbd, {}, SILENT);
   const lookAtAll = (): Promise<unknown> => Promise.all(NAMES.map((name) => watch.look(name)));
   return {
-    ...{ watch, state, lookAtAll, clock },
+    watch,
+    state,
+    lookAtAll,
+    clock,
     run: (ms: number) => timeline.run(ms, () => {}),
     report: (text = 'change resource name:r0') => line(text),
     die: () => ended('it was killed'),

@@ -31,9 +31,15 @@ async function unlocks(...exports: readonly string[]): Promise<boolean> {
   const attributes = { path: '/srv/a', target: '10.0.0.0/24' };
   const stopped = await sparingLocks(recording).stop({
     resource: { type: 'nfsclient', name: 'it', attributes },
-    ...{ service: 'service:a', nodeName: 'node1', clusterName: 'lab', runFolder: '/nowhere', log: SILENT },
+    service: 'service:a',
+    nodeName: 'node1',
+    clusterName: 'lab',
+    runFolder: '/nowhere',
+    log: SILENT,
     ports: { ...ports, files: { ...ports.files, read } },
-    ...{ timeout: 1_000, cancel: new AbortController().signal, started: () => {} },
+    timeout: 1_000,
+    cancel: new AbortController().signal,
+    started: () => {},
   });
   expect(stopped).toEqual({ ok: true });
   return asked !== 'no';

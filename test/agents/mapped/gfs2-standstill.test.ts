@@ -33,7 +33,10 @@ function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look
   const commands = { run: async () => ({ kind: 'exited', code: 0, stdout: '/images', stderr: '' }) };
   const operation = {
     resource: { type: 'gfs2', name: 'images', attributes: { mountpoint, device: '/dev/vg1/images' } },
-    ...{ service, nodeName: 'n2', runFolder: '/run/picket', ports: { files, commands } },
+    service,
+    nodeName: 'n2',
+    runFolder: '/run/picket',
+    ports: { files, commands },
   } as unknown as Operation;
   const types = createExistingTypes({ monitor: async () => said } as unknown as Agent);
   return (types.find(({ type }) => type === 'gfs2') as Agent).monitor(operation, depth);

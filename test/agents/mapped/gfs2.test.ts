@@ -38,7 +38,11 @@ async function start(
   };
   const result = await agent.start({
     resource: { type: 'gfs2', name: 'images', attributes: { mountpoint: '/images', ...attributes } },
-    ...{ service, nodeName: 'n1', clusterName: 'vm', timeout: 1, ports: { commands: { run } } },
+    service,
+    nodeName: 'n1',
+    clusterName: 'vm',
+    timeout: 1,
+    ports: { commands: { run } },
   } as unknown as Operation);
   return { result, asked, options };
 }

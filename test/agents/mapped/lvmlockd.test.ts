@@ -29,7 +29,10 @@ async function start({ locks, fails = {} }: Host): Promise<{ result: OperationRe
   };
   const result = await agent.start({
     resource: { type: 'clvm', name: 'vg1', attributes: {} },
-    ...{ service: 'service:storage@n1', nodeName: 'n1', timeout: 3_000, ports: { commands: { run } } },
+    service: 'service:storage@n1',
+    nodeName: 'n1',
+    timeout: 3_000,
+    ports: { commands: { run } },
   } as unknown as Operation);
   return { result, steps };
 }

@@ -1,6 +1,6 @@
 /** Services in `failed` and `error`: an operator's directive that nothing of them runs is checked on every member. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
   asked,

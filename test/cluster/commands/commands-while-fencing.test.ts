@@ -1,6 +1,6 @@
 /** Operators say many things at once to a service with slow agents that also fails by itself: the last word counts, and every word is answered. */
 import { expect, test } from 'vitest';
-import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { prefers, runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
 
 const PLAN = {

@@ -1,6 +1,6 @@
 /** `picket confirm-down` takes nobody's word for what the node itself can see: datagrams of any kind, and the power. */
 import { describe, expect, test } from 'vitest';
-import { proposedSteps } from '#src/cluster/api/proposed-steps.ts';
+import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {

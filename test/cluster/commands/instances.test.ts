@@ -1,6 +1,6 @@
 /** Services with instances="all": one on every node, before what stands on it and after it is gone. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';

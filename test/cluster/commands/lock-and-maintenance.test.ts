@@ -1,6 +1,6 @@
 /** A locked cluster starts nothing; in maintenance everything is left alone. Both words outlive whatever happens. */
 import { describe, expect, test, vi } from 'vitest';
-import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import { mergeView } from '#src/cluster/ledger/merge-view.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
@@ -204,7 +204,10 @@ describe('maintenance', () => {
       const input = { epoch: epoch(9), members, acceptances, startUp: false };
       const merged = mergeView(input, mergeContext([{ name: 'web' }]));
       expect(merged.get('service:web')?.value).toMatchObject({
-        ...{ state: 'started', owner: 1, after: 'disable', frozen: false },
+        state: 'started',
+        owner: 1,
+        after: 'disable',
+        frozen: false,
       });
     });
 

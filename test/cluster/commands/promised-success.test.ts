@@ -1,6 +1,6 @@
 /** SUCCESS is a promise (S8): the power may go in the very instant in which it is said, and the word holds. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';

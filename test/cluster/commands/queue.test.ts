@@ -1,6 +1,6 @@
 /** Commands on one service take turns: who waits for whom, who joins, who interrupts, and what status tells of it. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 

@@ -1,7 +1,7 @@
 /** What else happens while a node is to reboot: other reboots, operators who change their mind, nodes and views that go. */
 
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, RestrictCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { STABLE_FOR } from '#src/fencing/agents/outages.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';

@@ -1,6 +1,6 @@
 /** `picket reboot`: a node is emptied, leaves, boots, and takes services again; and all that must not end in a reboot. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, RestrictCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
   asked,

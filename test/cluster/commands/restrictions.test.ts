@@ -1,6 +1,6 @@
 /** An operator's restriction survives a real split; a node that merely was away brings no old words back. */
 import { describe, expect, test } from 'vitest';
-import type { ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
 import type { Stamp } from '#src/membership/types.ts';
 import type { World } from '#src/sim/world-type.ts';

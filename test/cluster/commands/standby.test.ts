@@ -1,7 +1,7 @@
 /** Standby: a node gives its services away and takes none, until it is set online; also over restarts and splits. */
 import { describe, expect, test } from 'vitest';
-import type { RestrictCommand } from '#src/cluster/api/commands.ts';
-import { proposedSteps } from '#src/cluster/api/proposed-steps.ts';
+import type { RestrictCommand } from '#src/api/types/commands.ts';
+import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
   asked,

@@ -1,6 +1,6 @@
 /** Nodes that die, join, restart or differ around a new version of cluster.xml. */
 import { describe, expect, test } from 'vitest';
-import { proposedSteps } from '#src/cluster/api/proposed-steps.ts';
+import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-config.ts';
 import { createWorld } from '#src/sim/world.ts';

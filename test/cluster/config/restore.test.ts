@@ -1,6 +1,6 @@
 /** `picket config restore`: an earlier version comes in force again, under the next number; or the file that a node lost. */
 import { expect, test } from 'vitest';
-import type { ConfigPushResult } from '#src/cluster/api/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import { configText } from '#src/sim/daemon-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';

@@ -1,6 +1,6 @@
 /** Versions kept on a node's disk: whole or not at all, and not for ever. */
 import { expect, test } from 'vitest';
-import { createConfigStore } from '#src/cluster/api/config-store.ts';
+import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createFiles } from '#src/host/files.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { makeBed } from '#test/agents/bed.ts';

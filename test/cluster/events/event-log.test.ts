@@ -2,11 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { createEventLog, type EventFields, type EventLog } from '#src/cluster/api/event-log.ts';
+import { createEventLog, type EventFields, type EventLog } from '#src/cluster/base/event-log.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files, Log } from '#src/host/ports.ts';
-import { tempFolder } from '#test/control/serve.ts';
+import { tempFolder } from '#test/api/serve.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
@@ -16,7 +16,11 @@ const FULL = 'x'.repeat(4 * 1024 * 1024);
 /** The events of one run of the daemon, with those of before. */
 async function run(path: string, start: number, change: { log?: Log } = {}): Promise<EventLog> {
   const events = createEventLog({
-    ...{ clock: createClock(), files: createFiles(), log: SILENT, path, start },
+    clock: createClock(),
+    files: createFiles(),
+    log: SILENT,
+    path,
+    start,
     ...change,
   });
   await events.recalled(0);
@@ -85,7 +89,8 @@ test('events that happen while the file is being read come after those in it', a
   first.emit(link('before'));
   await first.flush();
   const second = createEventLog({
-    ...{ clock: createClock(), files: createFiles() },
+    clock: createClock(),
+    files: createFiles(),
     log: SILENT,
     path,
     start: 2,

@@ -1,7 +1,7 @@
 /** How long a failover took: parts that add up, or nothing, and never by a clock that was set meanwhile. */
 import { expect, test } from 'vitest';
-import type { FailoverStatus } from '#src/cluster/api/fencing-status.ts';
-import type { ClusterEvent } from '#src/cluster/api/status.ts';
+import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -13,7 +13,10 @@ import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
 const T = 1_800_000_000_000;
 const FENCED: FenceRecord = {
   ...newFence(2, 1, { asked: false, lookFirst: false }, T + 5_010),
-  ...{ state: 'fenced', method: 'ipmi', ended: T + 8_700, offMs: 300 },
+  state: 'fenced',
+  method: 'ipmi',
+  ended: T + 8_700,
+  offMs: 300,
 };
 
 type Told = readonly [at: number, name: string, more: Partial<ClusterEvent>];
@@ -40,7 +43,10 @@ function after(story: readonly Told[], fence: Partial<FenceRecord> = {}): Failov
 
 function afterFence(story: readonly Told[], fence: FenceRecord): FailoverStatus | undefined {
   const events = story.map(([at, name, more], index) => ({
-    ...{ sequence: index + 1, at: T + at, name, message: '' },
+    sequence: index + 1,
+    at: T + at,
+    name,
+    message: '',
     ...more,
   }));
   return lastFailover(ledgerOf(record('fence:2-2', fence)), events, (id) => `n${id}`);
@@ -53,8 +59,14 @@ test('a node without a view does not tell its own half of a race that it lost as
 });
 
 const WHOLE: FailoverStatus = {
-  ...{ id: '2-2', node: 'n2', asked: false, at: T },
-  ...{ notice: 5_010, delay: 3_400, fence: 300, start: 400 },
+  id: '2-2',
+  node: 'n2',
+  asked: false,
+  at: T,
+  notice: 5_010,
+  delay: 3_400,
+  fence: 300,
+  start: 400,
   services: [
     { service: 'service:web', node: 'n1' },
     { service: 'service:db', node: 'n1' },
@@ -136,7 +148,8 @@ test('a fence that another coordinator took over goes back to the loss', () => {
 
 test('a node that is lost, as its cluster tells it', async () => {
   const world = await runningCluster({
-    ...{ nodes: 2, services: [{ name: 'web', domain: 'first' }] },
+    nodes: 2,
+    services: [{ name: 'web', domain: 'first' }],
     domains: [prefers('first', 2, 1)],
   });
   world.host(2).powerOff();
@@ -157,12 +170,23 @@ test('a node that an operator confirmed down without any fence is the last failo
     [900_400, 'service.started', { ...web, failover: '9-2' }],
   ];
   const events = story.map(([at, name, more], index) => ({
-    ...{ sequence: index + 1, at: T + at, name, message: '' },
+    sequence: index + 1,
+    at: T + at,
+    name,
+    message: '',
     ...more,
   }));
   const told = {
-    ...{ id: '9-2', node: 'n2', asked: false, confirmed: true, at: T + 900_000 },
-    ...{ notice: null, delay: null, fence: null, start: 400, services: [web] },
+    id: '9-2',
+    node: 'n2',
+    asked: false,
+    confirmed: true,
+    at: T + 900_000,
+    notice: null,
+    delay: null,
+    fence: null,
+    start: 400,
+    services: [web],
   };
   expect(lastFailover(ledger, events, (id) => `n${id}`)).toEqual(told);
 
@@ -188,7 +212,12 @@ test('a node that an operator confirmed down without any fence is the last failo
 test('a node that lost its power and booted before anybody could prove that is told as that', () => {
   const called = { state: 'called-off', ended: T + 45_000, hostSilent: true } as const;
   expect(after(STORY.slice(0, 4), { ...called, booted: true })).toMatchObject({
-    ...{ node: 'n2', at: T, back: T + 45_000, notice: 5_010, fence: null, services: [] },
+    node: 'n2',
+    at: T,
+    back: T + 45_000,
+    notice: 5_010,
+    fence: null,
+    services: [],
   });
   expect(after(STORY.slice(0, 4), called)).toBeUndefined();
 });

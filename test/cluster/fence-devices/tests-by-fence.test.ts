@@ -10,7 +10,8 @@ import { ledgerOf, record } from '#test/membership/support/samples.ts';
 const NODE = clusterConfig({ nodes: 2, services: [] }).nodes[1] as NodeConfig;
 const FENCED: FenceRecord = {
   ...newFence(2, 1, { asked: false, lookFirst: false }, 0),
-  ...{ state: 'fenced', method: NODE.fence[0]?.name ?? '' },
+  state: 'fenced',
+  method: NODE.fence[0]?.name ?? '',
 };
 
 function proven(change: Partial<FenceRecord>): readonly string[] {

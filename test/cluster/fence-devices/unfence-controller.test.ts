@@ -61,7 +61,9 @@ function stage(note?: UnfenceNote): Stage {
     mayRun: () => self.quorate,
     ports: {
       ...UNUSED_BY_PROGRAMS,
-      ...{ clock, log: SILENT, catalog: { metadata: () => Promise.resolve(undefined) } },
+      clock,
+      log: SILENT,
+      catalog: { metadata: () => Promise.resolve(undefined) },
       commands: { run } as unknown as Parameters<typeof createUnfenceController>[0]['ports']['commands'],
     },
     notes: {

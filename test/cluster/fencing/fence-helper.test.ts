@@ -19,8 +19,14 @@ import { NOW } from '#test/resources/service-samples.ts';
 const FENCE = newFence(3, 1, { asked: false, lookFirst: false }, NOW);
 const LOST = ledgerOf(record('node:3', nodeEntry('lost', incarnation(3))), record(fenceKey('9-3'), FENCE));
 const ORDER: Extract<Request, { type: 'fence' }> = {
-  ...{ type: 'fence', epoch: epoch(9), version: 4, id: '9-3', node: 3 },
-  ...{ step: 'off', action: 'configured', method: '' },
+  type: 'fence',
+  epoch: epoch(9),
+  version: 4,
+  id: '9-3',
+  node: 3,
+  step: 'off',
+  action: 'configured',
+  method: '',
 };
 
 /** Node 2 in view 9 of coordinator 1, with agents that end when the test says so. */

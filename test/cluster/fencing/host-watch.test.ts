@@ -15,7 +15,11 @@ test('an answer counts for the absence in which it came, and not for the next on
   const config = clusterConfig({ nodes: 2, services: [] });
   const clock = createClock(timeline, 0, life);
   const hosts = createHostWatch({
-    ...{ self: 1, config: () => config, isMissed: () => !isHeard, commands, clock },
+    self: 1,
+    config: () => config,
+    isMissed: () => !isHeard,
+    commands,
+    clock,
   });
   hosts.start();
   await timeline.run(1_000, () => {});

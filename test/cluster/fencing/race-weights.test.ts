@@ -64,7 +64,11 @@ describe('of two nodes', () => {
 describe('how long the power takes to go', () => {
   const fence = (node: number, more: Partial<FenceRecord>) => ({
     ...newFence(node, 3 - node, { asked: false, lookFirst: false }, 1_000),
-    ...{ state: 'fenced', method: 'ipmi', agentMs: 300, ended: 9_000, ...more },
+    state: 'fenced',
+    method: 'ipmi',
+    agentMs: 300,
+    ended: 9_000,
+    ...more,
   });
   type Fences = readonly (readonly [number, Partial<FenceRecord>])[];
   const seen = (fences: Fences) =>

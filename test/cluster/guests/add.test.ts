@@ -1,8 +1,8 @@
 /** What stops `picket guest add`, what --force overrules, and what the administrator reads then. */
 import { expect, test } from 'vitest';
-import type { GuestAddCommand } from '#src/cluster/api/guest-commands.ts';
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
-import type { Finding, GuestReport } from '#src/guests/guest-types.ts';
+import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 const base = clusterConfig({ nodes: 2, services: [{ name: 'a' }] });
@@ -20,7 +20,10 @@ function add(
   { on = ['node1'], findings = [] as readonly Finding[], file = [] as readonly string[] } = {},
 ) {
   const report: GuestReport = {
-    ...{ name: 'web', uuid: 'u', service: null, findings },
+    name: 'web',
+    uuid: 'u',
+    service: null,
+    findings,
     on: on.map((node) => ({ node, state: 'running', autostart: false })),
     nodes: [],
   };

@@ -1,7 +1,7 @@
 /** What libvirt's hook is told: a guest starts only where and when the ledger says so. */
 import { expect, test } from 'vitest';
-import { commandLine } from '#src/advice/step.ts';
 import { mayStartHere } from '#src/cluster/guests/start-guard.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 

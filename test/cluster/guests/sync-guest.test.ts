@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
-import { libvirtOf } from '#src/guests/definition-here.ts';
+import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { play } from '#test/agents/vm/play.ts';
 
 test('the snapshots of a guest that was undefined here are no longer treated as current', async () => {

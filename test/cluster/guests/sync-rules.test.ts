@@ -8,7 +8,7 @@ import {
   usedDisks,
 } from '#src/cluster/guests/sync-rules.ts';
 import type { UsageRecord } from '#src/cluster/ledger/guest-records.ts';
-import { diskImages } from '#src/guests/disk-images.ts';
+import { diskImages } from '#src/libvirt/disk-images.ts';
 
 const record = (digest: string, ...earlier: string[]) => ({ digest, earlier, by: 'n2', at: 0 });
 const OLD = { cluster: 'old', local: 'old' };

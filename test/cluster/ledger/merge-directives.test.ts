@@ -30,17 +30,23 @@ interface Subject {
 
 const SUBJECTS: readonly Subject[] = [
   {
-    ...{ name: 'a lock', restricts: 'on', key: 'lock' },
+    name: 'a lock',
+    restricts: 'on',
+    key: 'lock',
     isOn: (ledger) => directive(ledger, 'lock') !== undefined,
     value: (on) => ({ on, who: '', since: 0 }),
   },
   {
-    ...{ name: 'a frozen service', restricts: 'frozen', key: WEB },
+    name: 'a frozen service',
+    restricts: 'frozen',
+    key: WEB,
     isOn: (ledger) => serviceEntry(ledger, WEB)?.frozen === true,
     value: (frozen, ledger) => ({ ...serviceEntry(ledger, WEB), frozen }),
   },
   {
-    ...{ name: 'a disabled service', restricts: 'disabled', key: WEB },
+    name: 'a disabled service',
+    restricts: 'disabled',
+    key: WEB,
     isOn: (ledger) => serviceEntry(ledger, WEB)?.state === 'disabled',
     value: (on, ledger) => ({ ...serviceEntry(ledger, WEB), state: on ? 'disabled' : 'stopped' }),
   },
@@ -180,7 +186,10 @@ test.each([
     ]);
   const common = said(ledgerOf(), here, 1, 0);
   const acceptances = [said(common, here, 3, 1), said(common, there, 2, 2)].map((ledger, index) => ({
-    ...{ member: member(index + 1), known: [], view: epoch(2), services: [] },
+    member: member(index + 1),
+    known: [],
+    view: epoch(2),
+    services: [],
     ledger,
   }));
   const merged = mergeWithDirectives({ epoch: epoch(9), acceptances }, IDS);
@@ -191,7 +200,10 @@ test.each([2, 4])('a service that was removed on the other side, at version %i, 
   const said = createDirectiveCounter(ledgerOf(), [1], 'of 1')(new Map([[WEB, frozen]]));
   const here = ledgerOf(...[...said].map(([key, value]) => record(key, value, { version: 3 })));
   const acceptances = [here, ledgerOf(record(WEB, null, { version }))].map((ledger, index) => ({
-    ...{ member: member(index + 1), known: [], view: epoch(2), services: [] },
+    member: member(index + 1),
+    known: [],
+    view: epoch(2),
+    services: [],
     ledger,
   }));
   const merged = mergeWithDirectives({ epoch: epoch(9), acceptances }, IDS);

@@ -12,7 +12,10 @@ import { boot, epoch } from '#test/membership/support/samples.ts';
 const EPOCH = epoch(1);
 const LOOK: LockspaceOrder = { epoch: EPOCH, step: 'look' };
 const START: Extract<LockspaceOrder, { step: 'start' }> = {
-  ...{ epoch: EPOCH, step: 'start', round: [1, 1], off: [] },
+  epoch: EPOCH,
+  step: 'start',
+  round: [1, 1],
+  off: [],
   lockspaces: [{ name: 'images', members: [1], fresh: [1], left: [] }],
 };
 
@@ -21,15 +24,13 @@ test('the program that holds them ends: the node still has them, and takes them 
   const followed: ((how: string) => void)[] = [];
   const nothing = (): Promise<void> => Promise.resolve();
   const lockManager: LockManager = {
-    ...{
-      isLedByOthers: async () => false,
-      begin: nothing,
-      addPeer: nothing,
-      removePeer: nothing,
-      stop: nothing,
-      start: nothing,
-      settle: nothing,
-    },
+    isLedByOthers: async () => false,
+    begin: nothing,
+    addPeer: nothing,
+    removePeer: nothing,
+    stop: nothing,
+    start: nothing,
+    settle: nothing,
     replaysOnLeave: async () => false,
     peers: () => Promise.resolve([]),
     lockspaces: () => Promise.resolve(new Map([['images', followed.length === 0 ? [] : [1]]])),
@@ -40,14 +41,18 @@ test('the program that holds them ends: the node still has them, and takes them 
     },
   };
   const keeper = createLockspaceKeeper({
-    ...{
-      self: 1,
-      boot: boot(1),
-      config: () => clusterConfig({ nodes: 1, services: [] }),
-      isNeeded: () => true,
-    },
-    ...{ lockManager, files, runFolder: '/run/picket', epoch: () => EPOCH, confirmed: () => undefined },
-    ...{ changed: () => {}, clock: createClock(timeline, 0, life), log: SILENT },
+    self: 1,
+    boot: boot(1),
+    config: () => clusterConfig({ nodes: 1, services: [] }),
+    isNeeded: () => true,
+    lockManager,
+    files,
+    runFolder: '/run/picket',
+    epoch: () => EPOCH,
+    confirmed: () => undefined,
+    changed: () => {},
+    clock: createClock(timeline, 0, life),
+    log: SILENT,
   });
   await done(keeper.follow());
   expect(await done(keeper.answer(START))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: false }] });
@@ -73,10 +78,18 @@ test.each([
     lockspaces: async () => new Map(names.map((name) => [name, [1]])),
   } as unknown as LockManager;
   const keeper = createLockspaceKeeper({
-    ...{ self: 1, boot: boot(1), config: () => clusterConfig({ nodes: 1, services: [] }) },
-    ...{ isNeeded: () => true, lockManager, files, runFolder: '/run/picket' },
-    ...{ epoch: () => EPOCH, confirmed: () => undefined, changed: () => {} },
-    ...{ clock: createClock(timeline, 0, life), log: SILENT },
+    self: 1,
+    boot: boot(1),
+    config: () => clusterConfig({ nodes: 1, services: [] }),
+    isNeeded: () => true,
+    lockManager,
+    files,
+    runFolder: '/run/picket',
+    epoch: () => EPOCH,
+    confirmed: () => undefined,
+    changed: () => {},
+    clock: createClock(timeline, 0, life),
+    log: SILENT,
   });
   expect(keeper.mayHaveAny()).toBe(true);
   await done(keeper.follow());
@@ -102,8 +115,11 @@ test('nobody held them, and that could not be noted: they count as stopped also 
   let looks = 0;
   let isFull = false;
   const lockManager = {
-    ...{ isLedByOthers: async () => false, begin: async () => {}, addPeer: async () => {} },
-    ...{ peers: async () => [1], lockspaces: async () => new Map([['images', [1]]]) },
+    isLedByOthers: async () => false,
+    begin: async () => {},
+    addPeer: async () => {},
+    peers: async () => [1],
+    lockspaces: async () => new Map([['images', [1]]]),
     replaysOnLeave: async () => false,
     // Who looks begins to hold them, so only the first is told that nobody did.
     follow: async () => {
@@ -117,10 +133,18 @@ test('nobody held them, and that could not be noted: they count as stopped also 
       isFull ? Promise.reject(new HostError('ENOSPC', 'the disk is full')) : files.writeDurably(...args),
   };
   const keeper = createLockspaceKeeper({
-    ...{ self: 1, boot: boot(1), config: () => clusterConfig({ nodes: 1, services: [] }) },
-    ...{ isNeeded: () => true, lockManager, files: full, runFolder: '/run/picket' },
-    ...{ epoch: () => EPOCH, confirmed: () => undefined, changed: () => {} },
-    ...{ clock: createClock(timeline, 0, life), log: SILENT },
+    self: 1,
+    boot: boot(1),
+    config: () => clusterConfig({ nodes: 1, services: [] }),
+    isNeeded: () => true,
+    lockManager,
+    files: full,
+    runFolder: '/run/picket',
+    epoch: () => EPOCH,
+    confirmed: () => undefined,
+    changed: () => {},
+    clock: createClock(timeline, 0, life),
+    log: SILENT,
   });
   await done(keeper.follow());
   expect(keeper.warnings()).toEqual(['lock manager: the disk is full']);
@@ -136,17 +160,26 @@ function mounting() {
   const nothing = async (): Promise<void> => {};
   const keeperWith = (settle: LockManager['settle'], members: readonly number[]) =>
     createLockspaceKeeper({
-      ...{ self: 1, boot: boot(1), config: () => clusterConfig({ nodes: 1, services: [] }) },
-      ...{ isNeeded: () => true, files, runFolder: '/run/picket', epoch: () => EPOCH },
-      ...{
-        confirmed: () => undefined,
-        changed: () => {},
-        clock: createClock(timeline, 0, life),
-        log: SILENT,
-      },
+      self: 1,
+      boot: boot(1),
+      config: () => clusterConfig({ nodes: 1, services: [] }),
+      isNeeded: () => true,
+      files,
+      runFolder: '/run/picket',
+      epoch: () => EPOCH,
+      confirmed: () => undefined,
+      changed: () => {},
+      clock: createClock(timeline, 0, life),
+      log: SILENT,
       lockManager: {
-        ...{ begin: nothing, addPeer: nothing, removePeer: nothing, stop: nothing, start: nothing, settle },
-        ...{ isLedByOthers: async () => false, peers: async () => [] },
+        begin: nothing,
+        addPeer: nothing,
+        removePeer: nothing,
+        stop: nothing,
+        start: nothing,
+        settle,
+        isLedByOthers: async () => false,
+        peers: async () => [],
         replaysOnLeave: async () => false,
         lockspaces: async () => new Map([['images', members]]),
         async follow(_folder, told) {

@@ -21,7 +21,10 @@ test('none goes on while the view decides nothing, nor when that begins after it
       return Promise.resolve(JOINING);
     },
     mayDecide: () => mayDecide,
-    ...{ absent: () => new Set(), off: () => [], left: () => [], changed: () => {} },
+    absent: () => new Set(),
+    off: () => [],
+    left: () => [],
+    changed: () => {},
     clock: createClock(timeline, 0, { over: false }),
   });
   rounds.look();
@@ -37,8 +40,13 @@ test('a round is under way until its members have answered, and not while it wai
   const timeline = createTimeline();
   const answer = Promise.withResolvers<LockspaceAnswer>();
   const rounds = createLockspaceRounds({
-    ...{ view: view(1, 1, 1), order: () => answer.promise, mayDecide: () => false },
-    ...{ absent: () => new Set(), off: () => [], left: () => [], changed: () => {} },
+    view: view(1, 1, 1),
+    order: () => answer.promise,
+    mayDecide: () => false,
+    absent: () => new Set(),
+    off: () => [],
+    left: () => [],
+    changed: () => {},
     clock: createClock(timeline, 0, { over: false }),
   });
   expect(rounds.underWay()).toBeUndefined();
@@ -53,8 +61,13 @@ test('a round is under way until its members have answered, and not while it wai
 
 test('only a member that has said so has no lockspace: a node outside the view may not be recorded as left', async () => {
   const rounds = createLockspaceRounds({
-    ...{ view: view(1, 1, 1), order: async () => ({ lockspaces: [] }), mayDecide: () => false },
-    ...{ absent: () => new Set(), off: () => [], left: () => [], changed: () => {} },
+    view: view(1, 1, 1),
+    order: async () => ({ lockspaces: [] }),
+    mayDecide: () => false,
+    absent: () => new Set(),
+    off: () => [],
+    left: () => [],
+    changed: () => {},
     clock: createClock(createTimeline(), 0, { over: false }),
   });
   expect(rounds.has(1)).toBe(true);

@@ -1,6 +1,6 @@
 /** What status says of a lockspace: whether it goes on, who holds it up, and since when. */
 import { describe, expect, it } from 'vitest';
-import type { LockspaceStatus } from '#src/cluster/api/status.ts';
+import type { LockspaceStatus } from '#src/api/types/status.ts';
 import { type Lockspace, planLockspaces } from '#src/cluster/lockspaces/plan.ts';
 import { readShown, type ShownLockspaces, showLockspaces } from '#src/cluster/lockspaces/shown.ts';
 
@@ -32,7 +32,12 @@ function shown(seen: readonly (readonly [node: number, Lockspace])[], around: Ar
 }
 
 const RUNNING: LockspaceStatus = {
-  ...{ name: 'images', state: 'running', nodes: ['node1', 'node2'], waitsFor: [], since: EARLIER, why: '' },
+  name: 'images',
+  state: 'running',
+  nodes: ['node1', 'node2'],
+  waitsFor: [],
+  since: EARLIER,
+  why: '',
 };
 
 describe('a lockspace', () => {
@@ -49,7 +54,9 @@ describe('a lockspace', () => {
     expect(waits).toEqual([
       {
         what: 'the lockspace images is blocked: node1 may still have it',
-        ...{ since: NOW, until: null, ends: 'node1 is proven off, or answers' },
+        since: NOW,
+        until: null,
+        ends: 'node1 is proven off, or answers',
       },
     ]);
   });

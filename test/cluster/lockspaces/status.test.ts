@@ -1,6 +1,6 @@
 /** Every member says the same of a lockspace, though only the coordinator sees it on all nodes. */
 import { expect, test } from 'vitest';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { confirmDown, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';

@@ -14,7 +14,10 @@ function controllerWith(
 ): ReturnType<typeof createWatchdogController> {
   const config = clusterConfig({ nodes: 2, services: [] });
   return createWatchdogController({
-    ...{ self: 1, boot: 'b', log: SILENT, clock: handClock() },
+    self: 1,
+    boot: 'b',
+    log: SILENT,
+    clock: handClock(),
     config: () => ({ ...config, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }),
     notes: { read: async () => undefined, write: async () => true, forget: async () => {} },
     supportedAt: () => undefined,

@@ -1,6 +1,6 @@
 /** The coordinator's controller: whom it gives orders, and of whom it believes that nothing runs there. */
 import { describe, expect, test } from 'vitest';
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

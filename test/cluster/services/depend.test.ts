@@ -1,6 +1,6 @@
 /** Services that depend on others: who waits for whom when things start, stop, fail, move and die. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceCommand } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';

@@ -1,6 +1,6 @@
 /** A migration whose source has to give something up first: what each node is told, and in which order. */
 import { expect, test } from 'vitest';
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createMigrationRunner } from '#src/cluster/services/migration-runner.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';

@@ -1,6 +1,6 @@
 /** Operators' migrations on simulated clusters: what is refused and how, what is shown meanwhile, what becomes of them. */
 import { describe, expect, test } from 'vitest';
-import type { CommandResult, ServiceVerb } from '#src/cluster/api/commands.ts';
+import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {

@@ -18,12 +18,17 @@ function isReset(web: ServiceEntry): boolean {
   const config = clusterConfig({ nodes: 3, services: [{ name: 'web' }] });
   const target = incarnation(2);
   let word: DirectiveRecord = {
-    ...{ on: true, who: '', since: 0 },
+    on: true,
+    who: '',
+    since: 0,
     reboot: { target, patience: 60_000, reset: 'GFS2 has withdrawn' },
   };
   const about = (node: number): DirectiveRecord | undefined => (node === 2 ? word : undefined);
   const directives = {
-    ...{ standby: about, reboot: about, maintenance: () => undefined, startsBlocked: () => undefined },
+    standby: about,
+    reboot: about,
+    maintenance: () => undefined,
+    startsBlocked: () => undefined,
     update(_: string, next: DirectiveRecord) {
       word = next;
     },
@@ -31,14 +36,26 @@ function isReset(web: ServiceEntry): boolean {
   const services = { entry: () => web } as unknown as DrainDeps['services'];
   const members = new Set([1, 2, 3]);
   const drain = createDrain({
-    ...{ services, directives, members, clock, config: () => config, startsBlocked: () => undefined },
+    services,
+    directives,
+    members,
+    clock,
+    config: () => config,
+    startsBlocked: () => undefined,
   });
   const quorum = { quorate: true, reason: '' } as ReturnType<
     Parameters<typeof createRebootCoordinator>[0]['quorum']
   >;
   createRebootCoordinator({
-    ...{ view: HERE, directives, drain, clock, config: () => config, quorum: () => quorum },
-    ...{ witnessed: () => false, leaving: () => new Set(), nodeName: String },
+    view: HERE,
+    directives,
+    drain,
+    clock,
+    config: () => config,
+    quorum: () => quorum,
+    witnessed: () => false,
+    leaving: () => new Set(),
+    nodeName: String,
   }).check();
   return word.reboot?.told !== undefined;
 }

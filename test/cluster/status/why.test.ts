@@ -1,7 +1,7 @@
 /** `picket why`: cause, rule and next command come from records, and what it proposes works when it is typed. */
 import { describe, expect, test } from 'vitest';
-import type { RestrictVerb, ServiceVerb } from '#src/cluster/api/commands.ts';
-import type { Why } from '#src/cluster/api/status.ts';
+import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
+import type { Why } from '#src/api/types/status.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {

@@ -1,6 +1,6 @@
 /** Simulated clusters at a point where a scenario can begin, and what the scenarios ask about them. */
-import type { CommandResult } from '#src/cluster/api/commands.ts';
-import type { ClusterEvent, StatusDocument } from '#src/cluster/api/status.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';

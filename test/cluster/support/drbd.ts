@@ -3,7 +3,7 @@
  * loss; the handler's answer counts only while the connection has not been there again. The daemons see it through
  * `drbdsetup` and `drbdadm` in the form of DRBD 8.4.
  */
-import type { DrbdFencePeerResult } from '#src/cluster/api/commands.ts';
+import type { DrbdFencePeerResult } from '#src/api/types/commands.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { createWorld } from '#src/sim/world.ts';

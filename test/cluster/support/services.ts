@@ -1,5 +1,5 @@
 /** The coordinator's controller over nodes that do as they are told: what runs where is what the orders made of it. */
-import type { Performed } from '#src/cluster/api/cluster-rpc.ts';
+import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { pause } from '#src/host/ports.ts';

@@ -150,8 +150,11 @@ test('an iLO as files of RHEL 5 name it, by hostname, is switched', async () => 
   const ilo = await startRibcl(await selfSigned());
   try {
     const attributes = {
-      ...{ hostname: '127.0.0.1', ipport: String(ilo.port), login: CONTROLLER_USER },
-      ...{ passwd: CONTROLLER_PASSWORD, ssl_insecure: '1' },
+      hostname: '127.0.0.1',
+      ipport: String(ilo.port),
+      login: CONTROLLER_USER,
+      passwd: CONTROLLER_PASSWORD,
+      ssl_insecure: '1',
     };
     const { first } = watchFence(
       request({ methods: [method('1', device({ agent: 'fence_ilo2', attributes }))] }),

@@ -48,8 +48,13 @@ pass .1.3.6.1.4.1.318.1.1.12.3 ${dir}/outlets
         name: 'pdu-a',
         agent: 'fence_apc_snmp',
         attributes: {
-          ...{ ipaddr: '127.0.0.1', udpport: String(port), community: 'private', snmp_version: '1' },
-          ...{ port: String(outlet), power_timeout: '3', ...attributes },
+          ipaddr: '127.0.0.1',
+          udpport: String(port),
+          community: 'private',
+          snmp_version: '1',
+          port: String(outlet),
+          power_timeout: '3',
+          ...attributes,
         },
       }),
     outlet: async (outlet) =>

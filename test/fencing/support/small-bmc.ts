@@ -31,7 +31,9 @@ export async function smallBmc(options: Partial<Omit<SmallBmcOptions, 'chassis'>
     chassis,
     ipmi: (attributes = {}, timeout = 30_000) =>
       device({
-        ...{ name: 'ipmi-node2', agent: 'fence_ipmi', timeout },
+        name: 'ipmi-node2',
+        agent: 'fence_ipmi',
+        timeout,
         attributes: { ip, ipport, username: 'admin', password: BMC_PASSWORD, ...attributes },
       }),
     ipmitool: (words, password = BMC_PASSWORD) =>

@@ -41,8 +41,13 @@ export const HELPED: HelpAnswer = {
   by: 3,
   name: 'node3',
   confirmation: {
-    ...{ method: 'ipmi', evidence: 'status read off twice', verified: true, alreadyOff: false },
-    ...{ powerOn: true, agentMs: 30, shotMs: 20 },
+    method: 'ipmi',
+    evidence: 'status read off twice',
+    verified: true,
+    alreadyOff: false,
+    powerOn: true,
+    agentMs: 30,
+    shotMs: 20,
   },
 };
 

@@ -52,8 +52,14 @@ export async function startVirshHost(): Promise<VirshHost> {
         name: 'kvm-host',
         agent: 'fence_virsh',
         attributes: {
-          ...{ ipaddr: '127.0.0.1', ipport: String(port), login: userInfo().username, secure: '1' },
-          ...{ identity_file: file('client'), port: 'node2', power_wait: '0', power_timeout: '3' },
+          ipaddr: '127.0.0.1',
+          ipport: String(port),
+          login: userInfo().username,
+          secure: '1',
+          identity_file: file('client'),
+          port: 'node2',
+          power_wait: '0',
+          power_timeout: '3',
           // The host's key is new in each test; an administrator has it in known_hosts.
           ssh_options: `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ${PROMPT}`,
           ...attributes,

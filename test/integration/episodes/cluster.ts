@@ -1,8 +1,8 @@
 /** The clusters of the episodes: real daemons on hosts of the lab, four services that write down who runs them, short timings. */
 import { chmod, cp, open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clusterXml } from '#src/cli/demo/cluster-xml.ts';
-import type { StatusDocument } from '#src/cluster/api/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';

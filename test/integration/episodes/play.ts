@@ -3,8 +3,8 @@
  * background, as people do; what came of each step is written down.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Step as Proposal, StepCondition } from '#src/advice/step.ts';
-import { proposedSteps } from '#src/cluster/api/proposed-steps.ts';
+import { proposedSteps } from '#src/api/types/proposed-steps.ts';
+import type { Step as Proposal, StepCondition } from '#src/conditions/step.ts';
 import type { Fault } from '#test/lab/faults.ts';
 import type { InterfaceState, NetworkName } from '#test/lab/network.ts';
 import { monotonicMs } from '../witnessed.ts';

@@ -3,7 +3,7 @@
  * for its turn, and gets AGAIN only if that does not come. Where rgmanager had another answer, the row says which.
  */
 import { describe, expect, test } from 'vitest';
-import { resultText } from '#src/cli/result-texts.ts';
+import { resultText } from '#src/apps/cli/result-texts.ts';
 import { refusal } from '#src/resources/rules/accepted-commands.ts';
 import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

@@ -7,7 +7,11 @@ import { entry, NOW, play, resource, service } from '#test/resources/service-sam
 const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'operator: migrate' } as const;
 const migrate = (target: number): ServiceEvent => ({ type: 'migrate', target });
 const ended = (outcome: MigrationOutcome, reason = ''): ServiceEvent => ({
-  ...{ type: 'migrated', node: 1, to: 2, outcome, reason },
+  type: 'migrated',
+  node: 1,
+  to: 2,
+  outcome,
+  reason,
 });
 const fenced = (node: number): ServiceEvent => ({
   type: 'owner-fenced',

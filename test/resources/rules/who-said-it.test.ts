@@ -9,8 +9,16 @@ import { serviceConfig } from '#src/sim/cluster-config.ts';
 const BY = { now: 5_000, service: serviceConfig({ name: 'web' }) };
 /** As a version without these fields wrote it. */
 const OLD = readEntry({
-  ...{ state: 'started', owner: 1, lastOwner: 0, target: 0, held: false, frozen: false },
-  ...{ restarts: [], failedOn: [], since: 1_000, why: 'started on node1' },
+  state: 'started',
+  owner: 1,
+  lastOwner: 0,
+  target: 0,
+  held: false,
+  frozen: false,
+  restarts: [],
+  failedOn: [],
+  since: 1_000,
+  why: 'started on node1',
 }) as ServiceEntry;
 
 const after = (entry: ServiceEntry, event: ServiceEvent): ServiceEntry => step(entry, event, BY).entry;

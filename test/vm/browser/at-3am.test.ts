@@ -1,7 +1,7 @@
 /** The staged failures of test/integration in a browser: the first screen of each node's page has the cause, its time and the commands. */
 import type { Page } from 'playwright-core';
 import { afterAll, describe } from 'vitest';
-import { commandLine } from '#src/advice/step.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { Onlooker } from '#test/integration/night.ts';
 import { failuresWithBothUp } from '#test/integration/night-both-up.ts';
 import { failuresThatCostANode } from '#test/integration/night-one-lost.ts';

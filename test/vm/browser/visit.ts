@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import { askForLink, webPlaces } from '#src/control/web-links.ts';
+import { askForLink, webPlaces } from '#src/api/web-links.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
 

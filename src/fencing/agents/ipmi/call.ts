@@ -47,7 +47,11 @@ export async function withCall<T>(
   let password: ReturnType<Call['password']> | undefined;
   try {
     return await work({
-      ...{ ports, device, settings, left, cancel },
+      ports,
+      device,
+      settings,
+      left,
+      cancel,
       password: () => (password ??= passwordOf(ports, settings, device.attributes, left(), cancel)),
       learned: recall(datagrams, settings),
       keeper: keeperOf(datagrams, settings),

@@ -35,7 +35,13 @@ async function stage(options: Parameters<typeof smallBmc>[0] = {}, attributes = 
     pass(packet);
   };
   return {
-    ...{ bmc, tap, clock, ports, device, counts, run },
+    bmc,
+    tap,
+    clock,
+    ports,
+    device,
+    counts,
+    run,
     call: (action: AgentAction) => callAgent(ports, device, action, 'node2'),
     fence: () => watchFence(request({ methods: [method('ipmi', device)] }), ports).first('confirmed'),
     sessionsOf: (command: string) =>
@@ -130,8 +136,15 @@ async function watched(attributes = {}) {
     fence: [method('ipmi', device)],
   }));
   const watch = createDeviceWatch({
-    ...{ self: 1, config: () => ({ ...plain, nodes }), catalog: createAgentCatalog(ports), ports },
-    ...{ beingFenced: () => false, alive: () => undefined, told: () => [], emit() {}, changed() {} },
+    self: 1,
+    config: () => ({ ...plain, nodes }),
+    catalog: createAgentCatalog(ports),
+    ports,
+    beingFenced: () => false,
+    alive: () => undefined,
+    told: () => [],
+    emit() {},
+    changed() {},
   });
   onTestFinished(() => watch.stop());
   return { ...staged, watch };

@@ -1,0 +1,80 @@
+/** `picket doctor` where no daemon answers: why, as far as this host shows it, and how it comes back. */
+import type { ControlError } from '#src/api/client-error.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { type CheckedFile, checkFile } from '../check-command.ts';
+import { readHostname } from '../hostname.ts';
+import { explain } from '../run.ts';
+import { asStep, type Finding, firstSentence, sorted } from './finding.ts';
+import { hostHere, keepsVersion } from './host.ts';
+import { hostFindings, keyProblem, lack } from './nodes.ts';
+
+export async function findAlone(error: ControlError, now: Millis): Promise<readonly Finding[]> {
+  const files = createFiles();
+  const [host, checked, isKept] = await Promise.all([
+    hostHere(files),
+    checkFile(files).catch(explain),
+    keepsVersion(files),
+  ]);
+  const node = (typeof checked === 'string' ? undefined : checked.node) ?? (await readHostname(files));
+  const isDown = error.kind === 'no-daemon';
+  // A daemon that runs may have been given another file.
+  const missing = isDown && typeof checked === 'string' ? [noFile(node, checked)] : [];
+  const blocking = typeof checked === 'string' ? missing : fileFindings(node, checked);
+  const isBlocked =
+    isDown && blocking.some(({ severity, area }) => severity === 'error' && (area === 'key file' || !isKept));
+  // What keeps the daemon from starting comes before its start, which would fail again.
+  return [
+    ...(isBlocked ? sorted(blocking) : []),
+    daemonFinding(node, error, host, isBlocked),
+    ...sorted([...(isBlocked ? [] : blocking), ...hostFindings(node, host, now)]),
+  ];
+}
+
+function noFile(node: string, why: string): Finding {
+  const text = why.replace('; name the file: picket check FILE', '');
+  return {
+    area: 'cluster.xml',
+    severity: 'error',
+    nodes: [node],
+    text,
+    steps: [asStep('picket init', node)],
+  };
+}
+
+function fileFindings(node: string, { path, problems, key, config }: CheckedFile): readonly Finding[] {
+  const found = problems.map((problem) => {
+    const { text, ...rest } = lack(node, problem, asStep('picket check', node));
+    return { ...rest, text: `${path}:${problem.line}: ${text}` };
+  });
+  if (key === undefined || config === undefined) return found;
+  const { auth } = config.heartbeat;
+  const other = config.nodes.find(({ name }) => name !== node)?.name;
+  const copy = other === undefined ? ['picket', 'keygen', auth] : ['scp', `${other}:${auth}`, auth];
+  const { text, steps } = keyProblem(key, node, [asStep(copy, node)]);
+  // Nobody here can tell whether the other nodes have one.
+  const isNew = other !== undefined && steps[0]?.command[0] === 'scp';
+  const more = isNew ? `; in a new cluster, where no node has one yet, make it: picket keygen ${auth}` : '';
+  return [{ area: 'key file', severity: 'error', nodes: [node], text: `${text}${more}`, steps }, ...found];
+}
+
+function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, isBlocked: boolean): Finding {
+  const about = { area: 'daemon', severity: 'error', nodes: [node] } as const;
+  const since = unit === undefined || unit.since === null ? {} : { since: unit.since };
+  if (error.kind !== 'no-daemon') {
+    const text = firstSentence(error.message);
+    const isDenied = error.kind === 'denied';
+    return {
+      ...about,
+      text,
+      steps: [asStep(isDenied ? 'sudo picket doctor' : 'journalctl -u picket -n 50', node)],
+    };
+  }
+  const state = unit === undefined ? '' : ` (systemd: ${unit.state})`;
+  const first = isBlocked ? ', and does not start before the above is mended' : '';
+  const text = `picketd is not running${state}${first}`;
+  const isDown = unit === undefined || unit.state === 'inactive' || unit.state === 'failed';
+  const command = isDown ? 'systemctl start picket' : 'journalctl -u picket -n 50';
+  return { ...about, ...since, text, steps: [asStep(command, node)] };
+}

@@ -1,0 +1,110 @@
+/** What `picket doctor` finds: the type, the order, and the one command line that helps. Pure. */
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { listed } from '../words.ts';
+
+/** Areas, the gravest first: what is on top keeps the rest from working. */
+export const AREAS = [
+  'daemon',
+  'key file',
+  'fencing',
+  'disk',
+  'storage',
+  'services',
+  'links',
+  'quorum',
+  'cluster.xml',
+  'guests',
+  'clocks',
+] as const;
+export type Area = (typeof AREAS)[number];
+
+/** An operator's word is meant, until it is forgotten: whoever restricts something for some work is back after that. */
+export const FORGOTTEN: Millis = 86_400_000;
+
+export interface Finding {
+  readonly area: Area;
+  /** `error`: something is wrong now, or would be at the next failure. */
+  readonly severity: 'error' | 'warning';
+  /** Nodes that it is about; empty when it is about the cluster. */
+  readonly nodes: readonly string[];
+  readonly text: string;
+  /** Wall-clock ms; absent when not known. */
+  readonly since?: Millis;
+  /** One command line: steps to be typed one after the other, on the same node. */
+  readonly steps: readonly Step[];
+}
+
+/** An area in which nothing is wrong. */
+export interface Well {
+  readonly area: Area;
+  readonly text: string;
+}
+
+export interface Report {
+  readonly findings: readonly Finding[];
+  readonly well: readonly Well[];
+}
+
+/** A step on one node; without a node, anywhere. Words that may hold blanks (paths, names) come as a list. */
+export function asStep(command: string | readonly string[], on?: string): Step {
+  const words = typeof command === 'string' ? command.split(' ') : command;
+  return { command: words, ...(on !== undefined && { on }) };
+}
+
+/** What an error says, without the commands that it proposes: one stands below. */
+export function firstSentence(text: string): string {
+  return text.split(/\. (?=[A-Z])/)[0] ?? text;
+}
+
+/** The steps as one line that a shell takes. */
+export function lineOf(steps: readonly Step[]): string {
+  return steps.map(commandLine).join(' && ');
+}
+
+/** Gravest first; what several nodes say in the same words is one finding. */
+export function sorted(findings: readonly Finding[]): readonly Finding[] {
+  const same = Map.groupBy(findings, ({ severity, text, steps }) =>
+    [severity, text, lineOf(steps)].join('\n'),
+  );
+  const rank = ({ severity, area }: Finding): number =>
+    (severity === 'error' ? 0 : AREAS.length) + AREAS.indexOf(area);
+  const each = [...same.values()].map(merged);
+  return each
+    .filter((one, index) => !each.slice(0, index).some((other) => covers(other, one)))
+    .toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** What a host has against itself, it also has against its guests. Another host may need another command. */
+function covers(one: Finding, other: Finding): boolean {
+  const isSame = one.severity === other.severity && one.text === other.text;
+  return isSame && other.nodes.every((node) => one.nodes.includes(node));
+}
+
+function merged(all: readonly Finding[]): Finding {
+  const [first] = all as readonly [Finding];
+  const nodes = [...new Set(all.flatMap((one) => one.nodes))];
+  const times = all.flatMap(({ since }) => since ?? []);
+  const places = [...new Set(all.flatMap(({ steps }) => steps[0]?.on ?? []))];
+  const steps = first.steps.map((step) => (places.length > 1 ? { ...step, on: listed(places) } : step));
+  return { ...first, nodes, steps, ...(times.length > 0 && { since: Math.min(...times) }) };
+}
+
+/** Commands that a way out in words may begin with, and that can be typed as they stand. */
+const LITERAL =
+  /^(?:systemctl (?:disable|enable|unmask|start|restart|status) [\w@.:-]+|(?:chmod|chown) \w+ [\w./@-]+|install -D [\w ./-]+|picket [a-z-]+(?: [\w:./@-]+)*)(?=$|[;,)\s])/;
+
+/** The command at the beginning of a way out, if there is one. */
+export function stepIn(words: string, on: string): readonly Step[] {
+  const found = LITERAL.exec(words)?.[0];
+  return found === undefined ? [] : [asStep(found.trim(), on)];
+}
+
+/** The text without the way out that it ends with, from the last sentence or half-sentence on: that is shown as a command. */
+export function withoutWayOut(text: string, [step]: readonly Step[]): string {
+  const at = step === undefined ? -1 : text.indexOf(commandLine(step));
+  if (at < 0) return text;
+  const before = text.slice(0, at);
+  const cut = Math.max(before.lastIndexOf('; '), before.lastIndexOf('. '));
+  return before.slice(0, cut > 0 ? cut : Math.max(0, before.lastIndexOf(': '))) || text;
+}

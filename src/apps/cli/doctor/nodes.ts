@@ -1,0 +1,184 @@
+/** Judges what the nodes tell of themselves: daemon, key file, clock, disk, what they lack for cluster.xml. Pure. */
+
+import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import type { Step } from '#src/conditions/step.ts';
+import { duration, took } from '#src/config/lengths-of-time.ts';
+import type { ConfigProblem } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { clockTime } from '../times.ts';
+import { listed, times } from '../words.ts';
+import { type Area, asStep, type Finding, stepIn, type Well } from './finding.ts';
+import { strayFindings } from './services.ts';
+import { drbdFindings, drbdWell } from './storage.ts';
+
+interface Seen {
+  readonly node: string;
+  readonly look: MemberLook;
+}
+
+/** Clocks may differ by that much: nothing in Picket depends on them, but who reads two logs does. */
+const CLOCKS_DIFFER: Millis = 1_000;
+/** Room for the ledger, events and logs of days. */
+const LITTLE_ROOM = 100 * 1024 ** 2;
+const SLOW_WRITE: Millis = 1_000;
+
+export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {
+  return nodes.flatMap((one) => {
+    const { node, look } = one;
+    if (look === null) return unseen(one);
+    return [
+      ...hostFindings(node, look.host, now),
+      ...keyFindings(node, look, nodes),
+      ...clockFindings(one, nodes),
+      ...drbdFindings(node, look.drbd),
+      ...strayFindings(node, look),
+      ...look.problems.map((problem) => lack(node, problem, asStep('picket check --all-nodes'))),
+    ];
+  });
+}
+
+/** A node that is no member is told of by the status. */
+function unseen({ node, problem }: DoctorNode): readonly Finding[] {
+  if (problem.startsWith('it is no member')) return [];
+  const isOld = problem.startsWith('its version');
+  const text = isOld ? `${node} can't tell how its host is: its picketd is older` : `${node}: ${problem}`;
+  const steps = [isOld ? asStep('picket --version', node) : asStep('systemctl status picket', node)];
+  return [{ area: 'daemon', severity: isOld ? 'warning' : 'error', nodes: [node], text, steps }];
+}
+
+/** What a host tells also without its daemon. */
+export function hostFindings(
+  node: string,
+  { unit, clock, disk, slowest, silent }: HostFacts,
+  now: Millis,
+): readonly Finding[] {
+  const found: Finding[] = [];
+  const add = (
+    area: Area,
+    severity: Finding['severity'],
+    text: string,
+    command: string | readonly string[],
+    since?: Millis | null,
+  ): void => {
+    const when = since === undefined || since === null ? {} : { since };
+    found.push({ area, severity, nodes: [node], text, steps: [asStep(command, node)], ...when });
+  };
+  for (const text of silent) {
+    if (text.startsWith('the disk')) add('disk', 'error', text, 'journalctl -k -p warning -n 20');
+    else if (text.startsWith('the time'))
+      add('clocks', 'warning', text, 'systemctl status systemd-timedated');
+    else if (text.startsWith('systemd')) add('daemon', 'warning', text, 'systemctl is-system-running');
+    else add('cluster.xml', 'warning', text, 'picket check');
+  }
+  if (unit !== undefined && !unit.atBoot)
+    add('daemon', 'error', 'picketd does not start when the host boots', 'systemctl enable picket');
+  if (unit !== undefined && unit.restarts > 0) {
+    const last = unit.since === null ? '' : `, the last time at ${clockTime(unit.since, now)}`;
+    const text = `picketd ended with an error and was started again ${times(unit.restarts)}${last}`;
+    add('daemon', 'warning', text, 'journalctl -u picket -p warning -n 50');
+  }
+  if (disk?.readOnly === true)
+    add('disk', 'error', `${disk.path} is read-only (${disk.mount})`, 'journalctl -k -p err -n 20');
+  else if (disk !== undefined && disk.free < LITTLE_ROOM) {
+    const text = `only ${bytes(disk.free)} are free under ${disk.path} (${disk.mount}); ${bytes(LITTLE_ROOM)} should be`;
+    add('disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
+  }
+  if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
+    const text = `the disk under ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every decision waits for one`;
+    add('disk', 'warning', text, 'journalctl -k -p warning -n 20', slowest.at);
+  }
+  if (clock !== undefined && !clock.synchronised) {
+    const by = clock.by === '' ? 'nothing runs that would do it' : `${clock.by} runs, but has not done it`;
+    add('clocks', 'warning', `the clock is not synchronised: ${by}`, clock.mend);
+  }
+  return found;
+}
+
+function keyFindings(
+  node: string,
+  { key: { path, problem, foreign } }: MemberLook,
+  all: readonly DoctorNode[],
+): readonly Finding[] {
+  const about = { area: 'key file', severity: 'error', nodes: [node] } as const;
+  const good = all.find((one) => {
+    const key = one.look?.key;
+    return one.node !== node && key?.problem === '' && key.foreign.length === 0;
+  })?.node;
+  // Refused with the reason, and what to do first, where that would cut nodes off.
+  const copy =
+    good === undefined ? asStep('picket reload', node) : asStep(['scp', `${good}:${path}`, path], node);
+  if (problem !== '') return [{ ...about, ...keyProblem(problem, node, [copy]) }];
+  if (foreign.length === 0) return [];
+  const text = `${path} is not the key that ${listed(foreign)} ${foreign.length === 1 ? 'uses' : 'use'}: after its next start ${node} would be alone`;
+  return [{ ...about, text, steps: [copy] }];
+}
+
+/** The problem of a key file, which ends with the way out in parentheses. */
+export function keyProblem(
+  problem: string,
+  node: string,
+  otherwise: Finding['steps'],
+): Pick<Finding, 'text' | 'steps'> {
+  const [, text = problem, wayOut = ''] = /^(.*) \(([^()]*)\)$/.exec(problem) ?? [];
+  const steps = /^ch(?:mod|own) /.test(wayOut) ? stepIn(wayOut, node) : [];
+  return { text, steps: steps.length > 0 ? steps : otherwise };
+}
+
+function clockFindings({ node, clock, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
+  const here = all.find((one) => one.look !== null && one.clock === null);
+  if (clock === null || here === undefined || Math.abs(clock.ahead) - clock.unsure < CLOCKS_DIFFER) return [];
+  // The clock that nobody keeps is the wrong one, if only one is.
+  const isOurs = look?.host.clock?.synchronised === true && here.look?.host.clock?.synchronised === false;
+  const wrong = isOurs ? here : { node, look };
+  const mend = wrong.look?.host.clock?.mend ?? 'timedatectl status';
+  const side = clock.ahead > 0 ? 'ahead of' : 'behind';
+  const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} that of ${here.node}`;
+  return [
+    { area: 'clocks', severity: 'error', nodes: [wrong.node], text, steps: [asStep(mend, wrong.node)] },
+  ];
+}
+
+const STORAGE = /drbd|dlm|gfs2|lvm|lockspace|volume group/i;
+
+/** What `picket check` has against the host. `more`: shows the place in the file. */
+export function lack(node: string, { severity, message, hint = '' }: ConfigProblem, more: Step): Finding {
+  const typed = stepIn(hint, node);
+  const text = hint === '' || typed.length > 0 ? message : `${message} (${hint})`;
+  const area = STORAGE.test(message) ? 'storage' : 'cluster.xml';
+  const steps = typed.length > 0 ? typed : [more];
+  return { area, severity, nodes: [node], text, steps };
+}
+
+/** One line for each area; whoever prints them leaves out those with errors. */
+export function nodesWell({ nodes }: DoctorResult): readonly Well[] {
+  const seen = nodes.flatMap(({ node, look }): readonly Seen[] => (look === null ? [] : [{ node, look }]));
+  if (seen.length === 0) return [];
+  const names = listed(seen.map(({ node }) => node));
+  const since = seen.map(({ node, look }) => `${node} for ${duration(look.left - look.started)}`);
+  const isAtBoot = seen.every(({ look }) => look.host.unit?.atBoot === true);
+  const well: Well[] = [
+    { area: 'daemon', text: `picketd runs on ${listed(since)}${isAtBoot ? ', and starts at boot' : ''}` },
+    { area: 'key file', text: seen.length > 1 ? `good, and the same on ${names}` : `good on ${names}` },
+  ];
+  const disks = seen.flatMap(({ node, look }) =>
+    look.host.disk === undefined ? [] : [`${bytes(look.host.disk.free)} free on ${node}`],
+  );
+  if (disks.length > 0) well.push({ area: 'disk', text: listed(disks) });
+  well.push(...drbdWell(seen.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
+  const apart = nodes.flatMap(({ clock }) => (clock === null ? [] : [Math.abs(clock.ahead) + clock.unsure]));
+  const kept = seen.filter(({ look }) => look.host.clock?.synchronised === true).map(({ node }) => node);
+  const words = [
+    ...(apart.length > 0
+      ? [`${names} differ by less than ${took(Math.ceil(Math.max(1, ...apart) / 100) * 100)}`]
+      : []),
+    ...(kept.length > 0 ? [`synchronised on ${listed(kept)}`] : []),
+  ];
+  if (words.length > 0) well.push({ area: 'clocks', text: words.join('; ') });
+  return well;
+}
+
+function bytes(count: number): string {
+  const [unit, name] = count < 1024 ** 3 ? [1024 ** 2, 'MiB'] : [1024 ** 3, 'GiB'];
+  return `${Math.floor(count / unit)} ${name}`;
+}

@@ -1,0 +1,70 @@
+/** Judges the services of a status document: failed, restarting again and again, left alone, forgotten. Pure. */
+
+import type { MemberLook } from '#src/api/types/doctor.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { stuckText } from '../status/services.ts';
+import { type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
+
+export function serviceFindings(status: StatusDocument): readonly Finding[] {
+  return status.services.flatMap((service) => judge(service, status));
+}
+
+/** Copies that the node found during this run of doctor, before the periodic probe has reported them. */
+export function strayFindings(node: string, { strays = [], status }: MemberLook): readonly Finding[] {
+  return strays.map(({ service, resources }) => {
+    const owner = status.services.find(({ id }) => id === service)?.owner ?? null;
+    const text =
+      owner === null
+        ? `${service} should be stopped, but is active on ${node} (${resources.join(', ')})`
+        : `${service} is also active on ${node} (${resources.join(', ')}), although ${owner} owns it`;
+    const steps = [{ ...picket('test', 'stop', service), on: node }];
+    return { area: 'services', severity: 'error', nodes: [node], text, steps };
+  });
+}
+
+function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly Finding[] {
+  const { id, state, owner, since, why, steps = [], unsteady, frozen, partial = [] } = service;
+  const about = { area: 'services', nodes: owner === null ? [] : [owner], since } as const;
+  const found: Finding[] = [];
+  const add = (severity: Finding['severity'], text: string, verb: string): void => {
+    found.push({ ...about, severity, text, steps: [picket(verb, id)] });
+  };
+  if (state === 'failed' || state === 'error') {
+    // Disabled and enabled again it starts anew; who only disables it has forgotten it by noon.
+    const text = `${stuckText(service)}: ${withoutWayOut(why, steps)}`;
+    const wayOut = steps.length > 0 ? steps : [picket('explain', id)];
+    found.push({ ...about, severity: 'error', text, steps: wayOut });
+  } else if (unsteady !== undefined) {
+    const { node, count, why: cause } = unsteady;
+    const text = `${id} does not stay up on ${node}: it has failed ${count} times, the last time: ${cause}`;
+    const canMove = (view?.members.length ?? 0) > 1 && service.only === undefined;
+    const steps = [picket(canMove ? 'relocate' : 'explain', id)];
+    found.push({ ...about, nodes: [node], since: unsteady.since, severity: 'error', text, steps });
+  } else if (state === 'disabled' && at - since > FORGOTTEN) {
+    add('warning', `${id} is disabled: ${why}`, 'enable');
+  }
+  for (const { resource, state: its, why: cause } of partial) {
+    const what = its === 'may-run' ? `${resource} of ${id} may still run` : `${id} runs without ${resource}`;
+    add('error', `${what}: ${cause}`, 'repair');
+  }
+  if (frozen) {
+    const { since: _, ...rest } = about;
+    const { who = '', since: from } = service.frozenBy ?? {};
+    const text = `${id} is frozen${who === '' ? '' : ` by ${who}`}: not monitored, so it may be down; not restarted, not moved`;
+    const when = from === undefined ? {} : { since: from };
+    found.push({ ...rest, ...when, severity: 'warning', text, steps: [picket('thaw', id)] });
+  }
+  return found;
+}
+
+export function servicesWell(status: StatusDocument): readonly Well[] {
+  if (status.view === null || status.services.length === 0) return [];
+  const { members } = status.view;
+  // The ledger keeps what a lost node ran as it was, until that node is fenced.
+  const stateOf = ({ state, owner }: ServiceStatus): string =>
+    owner === null || members.includes(owner) ? state : `on ${owner}, which is lost`;
+  const states = [...Map.groupBy(status.services, stateOf)];
+  const counts = states.toSorted(([, a], [, b]) => b.length - a.length);
+  return [{ area: 'services', text: counts.map(([state, all]) => `${all.length} ${state}`).join(', ') }];
+}

@@ -1,0 +1,42 @@
+/** The report of `picket doctor` as text and as JSON. Pure. */
+import { conditionText } from '#src/conditions/step.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { columns } from '../columns.ts';
+import type { Look } from '../terminal.ts';
+import { since as sinceText } from '../times.ts';
+import { listed } from '../words.ts';
+import { type Finding, lineOf, type Report } from './finding.ts';
+
+export function reportText({ findings, well }: Report, now: Millis, { palette, width }: Look): string {
+  const lines = findings.flatMap((one) => {
+    const { severity, text, nodes, since, steps } = one;
+    const word = severity === 'error' ? 'error' : 'warning';
+    const paint = severity === 'error' ? palette.bad : palette.careful;
+    const where =
+      nodes.length === 0 || nodes.every((node) => text.split(/[\s,:()]+/).includes(node))
+        ? ''
+        : `${listed(nodes)}: `;
+    return [
+      ...columns([[{ text: word, paint }, { text: `${where}${text}` }]], width, 0),
+      ...(since === undefined ? [] : [`    since ${sinceText(since, now)}`]),
+      `    ${palette.dim(`${placeOf(one)}:`)} ${lineOf(steps)}`,
+    ];
+  });
+  const rows = well.map(({ area, text }) => [{ text: `${area}:`, paint: palette.good }, { text }]);
+  return [...lines, ...(lines.length > 0 && rows.length > 0 ? [''] : []), ...columns(rows, width, 0)].join(
+    '\n',
+  );
+}
+
+function placeOf({ steps: [step] }: Finding): string {
+  const when = step?.condition === undefined ? '' : `${conditionText(step.condition)}, `;
+  return `${when}${step?.on === undefined ? 'run' : `on ${step.on}`}`;
+}
+
+/** The command stands there as it is typed, too: who reads JSON in a hurry need not quote it. */
+export function reportFields({ findings, well }: Report): object {
+  return {
+    findings: findings.map(({ steps, ...rest }) => ({ ...rest, command: lineOf(steps), steps })),
+    well,
+  };
+}

@@ -1,0 +1,32 @@
+/** `picket metrics`: what Prometheus would read, for the textfile collector of its node_exporter. */
+import type { Command } from 'commander';
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import { metricsText, up } from '#src/api/metrics/exposition.ts';
+import { print } from './terminal.ts';
+
+type End = (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>;
+
+/** `end` runs work that needs the daemon, and keeps its exit code. */
+export function declareMetrics(program: Command, end: End): void {
+  program
+    .command('metrics')
+    .description("print metrics for Prometheus, for node_exporter's textfile collector")
+    .addHelpText(
+      'after',
+      '\nExample:\n  picket metrics > picket.tmp && mv picket.tmp /var/lib/prometheus/node-exporter/picket.prom',
+    )
+    .action(async (_options: unknown, command: Command) => {
+      await end(command, async (client) => {
+        print((await client.metrics().catch(withoutDaemon)).trimEnd());
+        return 0;
+      });
+    });
+}
+
+/** A file that says so is an alert; one that stays as it was is none. */
+function withoutDaemon(error: unknown): string {
+  if (error instanceof ControlError && error.kind !== 'denied' && error.kind !== 'refused')
+    return metricsText([up(false)]);
+  throw error;
+}

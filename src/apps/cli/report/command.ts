@@ -1,0 +1,166 @@
+/** `picket report`: one archive of what all nodes can tell about a span of time. */
+
+import { type ControlClient, createControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { type HostPart, type Span, safeName } from '#src/apps/report/host-part.ts';
+import { type Missing, readme } from '#src/apps/report/readme.ts';
+import { timeline } from '#src/apps/report/timeline.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { requireNode } from '../given-node.ts';
+import { CliError, explain } from '../run.ts';
+import { socketPath } from '../socket-path.ts';
+import { print, printError } from '../terminal.ts';
+import { stamp } from '../times.ts';
+import { openWorkshop, type Workshop } from './archive.ts';
+import { gatherHere } from './part.ts';
+import { createReportPorts, type ReportPorts } from './ports.ts';
+import { readTime } from './time.ts';
+
+export interface ReportOptions {
+  readonly from: string;
+  readonly to: string;
+  readonly nodes?: readonly string[];
+  readonly output?: string;
+  readonly local?: boolean;
+  readonly config: string;
+  readonly state: string;
+  readonly node?: string;
+  readonly part?: string;
+  readonly json?: boolean;
+  readonly socket?: string;
+}
+
+interface Gathered {
+  readonly cluster: string;
+  readonly parts: readonly HostPart[];
+  readonly missing: readonly Missing[];
+}
+
+/** Exit code 0 when the archive is written, also where a node is missing in it. */
+export async function reportCommand(options: ReportOptions): Promise<number> {
+  const ports = createReportPorts();
+  const now = ports.clock.wall();
+  const span = { from: readTime(options.from, '--from', now), to: readTime(options.to, '--to', now) };
+  if (span.from >= span.to) throw new CliError('--from must be before --to', 2);
+  const client = createControlClient(socketPath(options.socket));
+  if (options.part !== undefined) return writePart(ports, client, span, options, options.part);
+
+  const status = options.local === true ? undefined : await client.status().catch(noDaemon);
+  const name = `picket-report-${safeName(status?.cluster ?? 'local')}-${fileTime(now)}`;
+  const output = options.output ?? `${name}.tar.gz`;
+  const workshop = await openWorkshop(ports, output, name);
+  const stop = (): void => void workshop.close().finally(() => process.exit(130));
+  process.once('SIGINT', stop).once('SIGTERM', stop);
+  try {
+    const gathered = await gatherAll({ ports, client, span, options, workshop }, status);
+    await fill(workshop, gathered, span);
+    const size = await workshop.finish();
+    tell(output, size, gathered, options.json === true ? undefined : commandFor(span));
+    return 0;
+  } finally {
+    await workshop.close();
+  }
+}
+
+/** For the daemon: only in gzip, as it lies in memory until it is fetched. */
+async function writePart(
+  ports: ReportPorts,
+  client: ControlClient,
+  span: Span,
+  options: ReportOptions,
+  path: string,
+): Promise<number> {
+  const input = JSON.stringify(await gatherHere(ports, client, span, options));
+  const args = ['-c', 'umask 077; exec gzip -c >"$0"', path];
+  const outcome = await ports.commands.run({ file: 'sh', args, env: ports.env, input, timeout: 60_000 });
+  if (outcome.kind === 'exited' && outcome.code === 0) return 0;
+  const words = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim();
+  throw new CliError(`cannot write ${path}: ${words || outcome.kind}`);
+}
+
+function noDaemon(error: unknown): undefined {
+  if (!(error instanceof ControlError)) throw error;
+  printError(`${error.message}\nonly this host is in the report`);
+  return undefined;
+}
+
+interface Task {
+  readonly ports: ReportPorts;
+  readonly client: ControlClient;
+  readonly span: Span;
+  readonly options: ReportOptions;
+  readonly workshop: Workshop;
+}
+
+async function gatherAll(task: Task, status: StatusDocument | undefined): Promise<Gathered> {
+  const { ports, client, span, options } = task;
+  if (status === undefined) {
+    const part = await gatherHere(ports, client, span, options);
+    const missing =
+      options.local === true ? [] : [{ node: 'other nodes', why: 'picketd of this host does not answer' }];
+    return { cluster: 'local', parts: [part], missing };
+  }
+  const wanted = (options.nodes ?? []).flatMap((names) => names.split(',')).filter((name) => name !== '');
+  const names = new Set(wanted.map((name) => requireNode(status, name)));
+  const nodes = status.nodes.map(({ name }) => name).filter((name) => names.size === 0 || names.has(name));
+  if (options.json !== true) printError(`gathering on ${nodes.join(', ')}: up to two minutes`);
+  const found = await Promise.all(nodes.map((node) => partOf(task, node, node === status.node)));
+  return {
+    cluster: status.cluster,
+    parts: found.flatMap((part) => ('why' in part ? [] : [part])),
+    missing: found.flatMap((part) => ('why' in part ? [part] : [])),
+  };
+}
+
+async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPart | Missing> {
+  const { ports, client, span, options, workshop } = task;
+  const data = await client.reportPart(node, span).catch((error: unknown) => {
+    if (!(error instanceof ControlError)) throw error;
+    const isOlder = error.problem?.['status'] === 404;
+    const why = isOlder
+      ? 'it is of an older version; after an update: picket restart-daemon'
+      : explain(error);
+    return { problem: `picketd of this host can't ask it: ${why}` };
+  });
+  if (!('problem' in data))
+    return (await workshop.unpack(data)) ?? { node, why: 'what it sent is no report' };
+  // This host can be looked at without its daemon.
+  return isHere ? gatherHere(ports, client, span, { ...options, node }) : { node, why: data.problem };
+}
+
+async function fill(workshop: Workshop, { cluster, parts, missing }: Gathered, span: Span): Promise<void> {
+  const placed = parts.map((part, index) => {
+    const folder = safeName(part.node);
+    const isTaken = parts.slice(0, index).some(({ node }) => safeName(node) === folder);
+    return { part, folder: isTaken ? `${folder}-${index + 1}` : folder };
+  });
+  for (const { folder, part } of placed)
+    for (const { name, text } of part.files) await workshop.add(`${folder}/${name}`, text);
+  const story = timeline(parts, stamp);
+  if (story !== '') await workshop.add('timeline.txt', story);
+  const contents = { cluster, span, parts: placed, missing, hasTimeline: story !== '', stamp };
+  await workshop.add('README.txt', readme({ ...contents, command: commandFor(span) }));
+}
+
+function commandFor({ from, to }: Span): string {
+  return `picket report --local --from @${Math.floor(from / 1000)} --to @${Math.ceil(to / 1000)}`;
+}
+
+function tell(output: string, size: number, { parts, missing }: Gathered, command: string | undefined): void {
+  if (command === undefined) {
+    const nodes = parts.map(({ node, gaps }) => ({ node, gaps }));
+    print(JSON.stringify({ ok: true, file: output, size, nodes, missing }));
+    return;
+  }
+  for (const { node, why } of missing) printError(`${node} is missing: ${why}. Run there: ${command}`);
+  print(`${output} (${Math.ceil(size / 1024)} KiB): ${parts.map(({ node }) => node).join(', ')}`);
+}
+
+/** `20261121-0213`, local time. */
+function fileTime(at: Millis): string {
+  return stamp(at)
+    .slice(0, 16)
+    .replace(' ', '-')
+    .replaceAll(/(?<=\d)[-:](?=\d\d(?:-|$))/g, '');
+}

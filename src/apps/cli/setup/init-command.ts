@@ -1,0 +1,162 @@
+/** `picket init`: from bare hosts to a cluster. What stands is never changed; run again, it completes what is missing. */
+
+import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
+import { lookAt } from '#src/apps/setup/look.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { createClock } from '#src/host/clock.ts';
+import { commandFile } from '#src/host/installation.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { columns } from '../columns.ts';
+import { pathRows } from '../fence-test-command.ts';
+import { CliError, explain } from '../run.ts';
+import { palette, print, printError, printFile, width } from '../terminal.ts';
+import { listed } from '../words.ts';
+import { agrees } from './ask.ts';
+import { equip, type HostOutcome, start, testFences } from './finish.ts';
+import { gatherAnswers, gatherHosts } from './gather.ts';
+import { WITHOUT_FENCING } from './gather-bmcs.ts';
+import { type SetupHost, withShells } from './hosts.ts';
+import { nextSteps } from './next-steps.ts';
+import type { InitOptions } from './options.ts';
+import { firstPlan, has, type Plan, standingPlan } from './plan.ts';
+import { createSetupPorts, type SetupPorts } from './ports.ts';
+
+/** Longest wait for the nodes to meet: initdead, and the start of the daemons. */
+const MEET_WITHIN: Millis = 40_000;
+
+/** Exit code 0 when every host has its files and every fence device works; 1 when something is left to do. */
+export async function initCommand(
+  options: InitOptions,
+  ports: SetupPorts = createSetupPorts(options.json !== true),
+): Promise<number> {
+  try {
+    return await withShells(ports, (all) => setUp(options, all));
+  } catch (error) {
+    if (options.json === true) print(JSON.stringify({ ok: false, kind: 'error', error: explain(error) }));
+    throw error;
+  }
+}
+
+async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
+  const shell = ports.open();
+  const look = await lookAt(shell);
+  if (!look.isRoot && options.dryRun !== true) throw new CliError('only root can set up a cluster');
+  const own: SetupHost = { name: look.name, ips: [], reach: undefined, look, shell };
+  const plan = await makePlan(options, own, ports);
+  const say = options.json === true ? (): void => {} : print;
+  if (options.dryRun === true) {
+    const xml = plan.files.at(-1)?.text;
+    if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml }));
+    return 0;
+  }
+  const picket = commandFile('picket');
+  const outcomes: HostOutcome[] = [];
+  for (const host of plan.hosts) {
+    const outcome = await equip(host, plan, host.reach === undefined ? picket : 'picket');
+    outcomes.push(outcome);
+    say(hostLine(outcome));
+    for (const problem of outcome.problems) say(`  ${problem.replaceAll('\n', '\n  ')}`);
+  }
+  for (const path of plan.missing) say(`no host has ${path}, which cluster.xml names`);
+  const fences = await testFences(plan, picket);
+  if (fences.length > 0) say(columns(pathRows(fences, palette()), width(), 0).join('\n'));
+  const started = await startAll(options, plan, ports);
+  // Only a cluster remembers a test: without this one, its status would ask for what was just done.
+  const isTogether = started.nodes.length === plan.config.nodes.length;
+  if (started.areNew && isTogether && fences.every(({ ok }) => ok)) await testFences(plan, picket);
+  const isWell =
+    plan.missing.length === 0 &&
+    started.problems.length === 0 &&
+    outcomes.every(({ files }) => Object.values(files).some((how) => how === 'written' || how === 'same')) &&
+    outcomes.every(({ files }) => !Object.values(files).includes('other')) &&
+    fences.every(({ ok }) => ok);
+  if (options.json === true)
+    print(
+      JSON.stringify({ ok: isWell, file: CLUSTER_FILE, hosts: outcomes, fences, started: started.nodes }),
+    );
+  for (const problem of started.problems) say(oneLine(problem));
+  if (started.nodes.length > 0) say(`Picket runs on ${listed(started.nodes)}.`);
+  for (const line of nextSteps(plan, started.nodes)) say(line);
+  return isWell ? 0 : 1;
+}
+
+/** Finds out what the hosts are to have, and shows it. Throws CliError when the user does not want it. */
+async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts): Promise<Plan> {
+  const { asker, open, random } = ports;
+  const say = options.json === true ? (): void => {} : print;
+  if (has(own, CLUSTER_FILE)) {
+    say(`${CLUSTER_FILE} is there already, and stays as it is; what its nodes lack is completed.`);
+    return standingPlan(own, [own], open, random);
+  }
+  const hosts = await gatherHosts(options, own, ports);
+  const source = hosts.find((host) => has(host, CLUSTER_FILE));
+  if (source !== undefined) {
+    say(`${source.name} has a ${CLUSTER_FILE} already: this host gets the same.`);
+    return standingPlan(source, hosts, open, random);
+  }
+  const old = hosts.find(({ look }) => look?.hasOldConfig === true);
+  if (old !== undefined)
+    throw new CliError(
+      `${old.name} has a /etc/cluster/cluster.conf, which Picket can go on with: docs/migration-rgmanager.md. To begin anew, move it away first`,
+    );
+  const answers = await gatherAnswers(options, hosts, ports);
+  const plan = await firstPlan(answers, hosts, random);
+  if (options.json !== true) printFile(plan.files.at(-1)?.text ?? '');
+  for (const { name, bmc } of answers.nodes)
+    if (bmc === undefined && !answers.watchdog && asker === undefined) printError(WITHOUT_FENCING(name));
+  if (options.dryRun === true) return plan;
+  const where = listed(hosts.map(({ name }) => name));
+  if (options.yes !== true && asker !== undefined && !(await agrees(asker, `Write this to ${where}`, true)))
+    throw new CliError('nothing was changed');
+  return plan;
+}
+
+function hostLine({ node, files, problems }: HostOutcome): string {
+  const written = Object.entries(files)
+    .filter(([, how]) => how === 'written')
+    .map(([path]) => path);
+  const isThere = Object.values(files).includes('same');
+  const what =
+    written.length > 0
+      ? `written ${listed(written)}`
+      : isThere
+        ? 'all files are there'
+        : 'nothing was written';
+  return `${node}: ${what}${problems.length === 0 ? '; picket check finds no problems' : ''}`;
+}
+
+async function startAll(
+  options: InitOptions,
+  { hosts }: Plan,
+  { asker }: SetupPorts,
+): Promise<{
+  readonly nodes: readonly string[];
+  readonly problems: readonly string[];
+  readonly areNew: boolean;
+}> {
+  const running = hosts.filter(({ look }) => look?.picket === 'running').map(({ name }) => name);
+  const idle = hosts.filter(({ shell, look }) => shell !== undefined && look?.picket === 'installed');
+  const names = listed(idle.map(({ name }) => name));
+  const isWanted =
+    idle.length > 0 &&
+    (options.start === true ||
+      (options.start === undefined &&
+        asker !== undefined &&
+        (await agrees(asker, `Start Picket on ${names} now, and at each boot`, true))));
+  if (!isWanted) return { nodes: running, problems: [], areNew: false };
+  const problems = (await Promise.all(idle.map(start))).filter((why) => why !== undefined);
+  if (problems.length === 0) await meet(hosts.length);
+  const areNew = problems.length === 0;
+  return { nodes: areNew ? [...running, ...idle.map(({ name }) => name)] : running, problems, areNew };
+}
+
+/** Waits until the nodes are in one view, so that the next command finds a cluster. */
+async function meet(count: number): Promise<void> {
+  const clock = createClock();
+  const client = createControlClient(DEFAULT_SOCKET);
+  for (const until = clock.now() + MEET_WITHIN; clock.now() < until; await pause(clock, 200)) {
+    const status = await client.status().catch(() => undefined);
+    if (status?.view?.members.length === count) return;
+  }
+}

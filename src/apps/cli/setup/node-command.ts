@@ -1,0 +1,196 @@
+/**
+ * `picket node add|remove`: the change of cluster.xml, and all that daemons need for it. They take up nodes only when they start, so
+ * the file goes to every host first, then each daemon is restarted, and in the end the file is put in force.
+ */
+
+import type { ControlClient } from '#src/api/client.ts';
+import { isProblem, type Problem, readHost } from '#src/apps/setup/answers.ts';
+import { CLUSTER_FILE, filesBeside } from '#src/apps/setup/cluster-files.ts';
+import { passwordFiles } from '#src/apps/setup/cluster-text.ts';
+import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
+import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
+import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { findNode, isSameHost } from '#src/config/node-names.ts';
+import type { EditedText } from '#src/config/xml/edit.ts';
+import { createFiles } from '#src/host/files.ts';
+import { readConfig } from '../given-file.ts';
+import { readHostname } from '../hostname.ts';
+import { CliError } from '../run.ts';
+import { print } from '../terminal.ts';
+import { listed } from '../words.ts';
+import { type ChangeOptions, good, isAgreed, push, type Standing, standingConfig } from './change.ts';
+import { joinHost } from './gather.ts';
+import { gatherBmcs } from './gather-bmcs.ts';
+import { reachHost, type SetupHost, withShells } from './hosts.ts';
+import type { BmcOptions } from './options.ts';
+import { createSetupPorts, type SetupPorts } from './ports.ts';
+import { type DaemonHost, membersAre, order, restartDaemons } from './rolling.ts';
+
+export type NodeOptions = BmcOptions & ChangeOptions;
+
+/** Exit code 0 when the host is a member, and the new file in force. */
+export async function nodeAddCommand(
+  client: ControlClient,
+  host: string,
+  options: NodeOptions,
+): Promise<number> {
+  return asRoot(options, async (ports) => {
+    const standing = await trueConfig(client);
+    const { config, text } = standing;
+    const given = must(readHost(host));
+    const fresh = await joinHost(given, ports);
+    if (findNode(config.nodes, fresh.name) !== undefined)
+      throw new CliError(`${fresh.name} is a node already`);
+    const missing = missingOptions(options, ports);
+    const bmcs = await gatherBmcs(options, [fresh], false, ports, missing);
+    if (missing.length > 0)
+      throw new CliError(`there is no terminal to ask at; missing: ${missing.join(', ')}`, 2);
+    const node = { name: fresh.name, ips: addressesOf(config, fresh), bmc: bmcs.of.get(fresh.name) };
+    // An id that was given once is never another host's.
+    const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
+    const edited = must(addNode(text, node, id, config.heartbeat.links));
+    good(edited.text);
+    const olds = await hostsOf(
+      config,
+      config.nodes.map(({ name }) => name),
+      ports,
+    );
+    if (fresh.shell === undefined)
+      throw new CliError(`root has to reach ${fresh.name} by ssh: it gets the files that way`);
+    if (!(await isAgreed(edited, options, ports))) return 0;
+    const secrets = passwordFiles([node]);
+    await replaceEverywhere(olds, standing, edited, secrets);
+    const [first] = olds;
+    const beside = first === undefined ? [] : await fetchFiles(first.shell, filesBeside(config));
+    await place({ name: fresh.name, shell: fresh.shell }, [...beside, ...secrets, fileOf(edited.text)]);
+    const say = options.json === true ? (): void => {} : print;
+    if (standing.client === undefined) {
+      say(
+        `${fresh.name} has all files. Picket does not run here: systemctl enable --now picket on every node`,
+      );
+      return 0;
+    }
+    await restartDaemons(olds, say);
+    await order(fresh.shell, fresh.name, 'systemctl enable --now picket');
+    await membersAre({ name: fresh.name, shell: fresh.shell }, [...olds.map(({ name }) => name), fresh.name]);
+    say(`${fresh.name} is a member`);
+    return push(client, edited.text, `node ${fresh.name} was added`, { json: options.json === true });
+  });
+}
+
+/** Exit code 0 when the node has left, and the file without it is in force. */
+export async function nodeRemoveCommand(
+  client: ControlClient,
+  name: string,
+  options: ChangeOptions,
+): Promise<number> {
+  return asRoot(options, async (ports) => {
+    const standing = await trueConfig(client);
+    const node = findNode(standing.config.nodes, name);
+    if (node === undefined)
+      throw new CliError(
+        `there is no node ${name}; the nodes are ${listed(standing.config.nodes.map((one) => one.name))}`,
+      );
+    if (isSameHost(node.name, await readHostname(createFiles())))
+      throw new CliError(`type this on another node: ${node.name} is the one that leaves`);
+    const edited = must(removeNode(standing.text, node.name));
+    good(edited.text);
+    const staying = standing.config.nodes.filter((one) => one !== node).map((one) => one.name);
+    const stays = await hostsOf(standing.config, staying, ports);
+    const leaving = await reachHost(ports.open, { reach: node.addresses[0]?.ip ?? node.name });
+    const isGone = await hasLeft(client, node.name);
+    if ('why' in leaving && !isGone)
+      throw new CliError(
+        `${node.name} has to leave first, and root can't log in there (${leaving.why}). Type there: systemctl disable --now picket`,
+      );
+    if (!(await isAgreed(edited, options, ports))) return 0;
+    const say = options.json === true ? (): void => {} : print;
+    // Its services move away, and nobody fences it.
+    if ('shell' in leaving) await order(leaving.shell, node.name, 'systemctl disable --now picket');
+    await replaceEverywhere(stays, standing, edited, []);
+    if (standing.client === undefined) return 0;
+    say(`${node.name} has left`);
+    await restartDaemons(stays, say);
+    return push(client, edited.text, `node ${node.name} was removed`, { json: options.json === true });
+  });
+}
+
+function asRoot(options: ChangeOptions, work: (ports: SetupPorts) => Promise<number>): Promise<number> {
+  if (process.getuid?.() !== 0) throw new CliError('only root can change the nodes of a cluster');
+  return withShells(createSetupPorts(options.json !== true), work);
+}
+
+/** The file of this host, with its secrets: it has to be the version in force, as it goes to all hosts. */
+async function trueConfig(client: ControlClient): Promise<Standing> {
+  const standing = await standingConfig(client);
+  if (standing.client === undefined) return standing;
+  const { file, digest } = await client.config();
+  if (file?.digest !== digest)
+    throw new CliError(
+      `${CLUSTER_FILE} of this host is not the version in force: picket config push ${CLUSTER_FILE}, or picket config restore --file`,
+    );
+  return { ...standing, text: await readConfig(createFiles(), file.path) };
+}
+
+function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): string[] {
+  return asker === undefined && yes !== true && dryRun !== true ? ['--yes'] : [];
+}
+
+function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: SetupHost): readonly string[] {
+  const [model] = nodes;
+  const ips = links.map((link) => model?.addresses.find((address) => address.link === link)?.ip ?? '');
+  const networks = must(heartbeatNetworks([{ name: model?.name ?? '', ips, look: undefined }, fresh]));
+  return networks.map((network) => network.ips[1] ?? '');
+}
+
+/** Shells of these nodes. Throws CliError when root can't log in to one: then nothing is begun. */
+async function hostsOf(
+  config: ClusterConfig,
+  names: readonly string[],
+  { open }: SetupPorts,
+): Promise<readonly DaemonHost[]> {
+  const hostname = await readHostname(createFiles());
+  const hosts: DaemonHost[] = [];
+  for (const { name, addresses } of config.nodes.filter((node) => names.includes(node.name))) {
+    const found = isSameHost(name, hostname)
+      ? { shell: open() }
+      : await reachHost(open, { reach: addresses[0]?.ip ?? name });
+    if ('why' in found)
+      throw new CliError(
+        `root can't log in to ${name} by ssh: ${found.why}. Nothing was changed; docs/cluster-xml.md has the way by hand`,
+      );
+    hosts.push({ name, shell: found.shell });
+  }
+  return hosts;
+}
+
+async function hasLeft(client: ControlClient, node: string): Promise<boolean> {
+  const status = await client.status().catch(() => undefined);
+  const standing = status?.nodes.find(({ name }) => name === node)?.standing;
+  return standing === undefined || standing === 'left' || standing === 'fenced' || standing === 'never';
+}
+
+function fileOf(text: string, instead?: string): HostFile {
+  return { path: CLUSTER_FILE, text, mode: '600', ...(instead !== undefined && { instead }) };
+}
+
+async function replaceEverywhere(
+  hosts: readonly DaemonHost[],
+  { text: instead }: Standing,
+  { text }: EditedText,
+  more: readonly HostFile[],
+): Promise<void> {
+  for (const host of hosts) await place(host, [...more, fileOf(text, instead)]);
+}
+
+async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): Promise<void> {
+  const placed = await placeFiles(shell, files);
+  const other = [...placed].find(([, how]) => how === 'other');
+  if (other !== undefined) throw new CliError(`${name} has another ${other[0]}, which was left as it is`);
+}
+
+function must<T>(found: T | Problem): T {
+  if (isProblem(found)) throw new CliError(found.problem, 2);
+  return found;
+}

@@ -1,0 +1,103 @@
+/** What a cluster's hosts are to have: the files that stand on one of them already, or the first ones. */
+import { agents } from '#src/agents/registry.ts';
+import { CLUSTER_FILE, filesBeside, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
+import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
+import { fetchFiles, type HostFile } from '#src/apps/setup/place-files.ts';
+import { generateKey } from '#src/config/key-file.ts';
+import { loadConfig } from '#src/config/load.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { isSameHost } from '#src/config/node-names.ts';
+import { formatProblems } from '#src/config/report.ts';
+import type { Random, Shell } from '#src/host/ports.ts';
+import { CliError } from '../run.ts';
+import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
+
+export interface Plan {
+  readonly config: ClusterConfig;
+  /** For every host; cluster.xml is the last. */
+  readonly files: readonly HostFile[];
+  /** In the order of the file. */
+  readonly hosts: readonly SetupHost[];
+  /** Files that cluster.xml names and no host has. */
+  readonly missing: readonly string[];
+}
+
+/** Whether the host has the file, so that it must not get another one. */
+export function has({ look }: SetupHost, path: string): boolean {
+  return look?.files.some((name) => path.endsWith(`/${name}`)) === true;
+}
+
+/** The plan by the cluster.xml that `source` has. `known`: hosts that were reached before. */
+export async function standingPlan(
+  source: SetupHost,
+  known: readonly SetupHost[],
+  open: OpenShell,
+  random: Random,
+): Promise<Plan> {
+  const shell = must(source.shell);
+  const [file] = await fetchFiles(shell, [CLUSTER_FILE]);
+  const text = file?.text ?? '';
+  const config = goodConfig(text, `${CLUSTER_FILE} of ${source.name}`);
+  const hosts: SetupHost[] = [];
+  for (const { name, addresses } of config.nodes) {
+    const found = known.find((host) => isSameHost(host.name, name));
+    hosts.push(found ?? (await joinNode(name, addresses[0]?.ip ?? name, open)));
+  }
+  if (!hosts.some(({ reach }) => reach === undefined))
+    throw new CliError(
+      `this host is no node of ${CLUSTER_FILE}${source.reach === undefined ? '' : ` of ${source.name}`}`,
+    );
+  const wanted = filesBeside(config);
+  const files = [...(await fetchFiles(shell, wanted))];
+  for (const path of wanted) {
+    if (files.some((one) => one.path === path)) continue;
+    for (const { shell: other } of hosts)
+      if (other !== undefined && !files.some((one) => one.path === path))
+        files.push(...(await fetchFiles(other, [path])));
+  }
+  // Only where no host has a key nobody can be cut off by a new one.
+  const isKeyless = !files.some(({ path }) => path === config.heartbeat.auth);
+  if (isKeyless && hosts.every((host) => host.shell !== undefined))
+    files.push({ path: config.heartbeat.auth, text: generateKey(random), mode: '600' });
+  const missing = wanted.filter((path) => !files.some((one) => one.path === path));
+  return {
+    config,
+    hosts,
+    missing,
+    files: [...files, { path: CLUSTER_FILE, text, mode: file?.mode ?? '600' }],
+  };
+}
+
+/** The plan for the first cluster.xml. A key that a host has already is the cluster's. */
+export async function firstPlan(
+  answers: ClusterAnswers,
+  hosts: readonly SetupHost[],
+  random: Random,
+): Promise<Plan> {
+  const text = clusterText(answers);
+  const config = goodConfig(text, 'cluster.xml');
+  const keeper = hosts.find((host) => has(host, KEY_FILE));
+  const [key] = keeper === undefined ? [] : await fetchFiles(must(keeper.shell), [KEY_FILE]);
+  const files = [
+    key ?? { path: KEY_FILE, text: generateKey(random), mode: '600' },
+    ...passwordFiles(answers.nodes),
+    { path: CLUSTER_FILE, text, mode: '600' },
+  ];
+  return { config, files, hosts, missing: [] };
+}
+
+function goodConfig(text: string, name: string): ClusterConfig {
+  const { config, problems } = loadConfig(text, name, agents);
+  if (config !== undefined) return config;
+  throw new CliError(`${name} has errors, and nothing was changed:\n${formatProblems(problems).join('\n')}`);
+}
+
+async function joinNode(name: string, ip: string, open: OpenShell): Promise<SetupHost> {
+  const found = await reachHost(open, { reach: ip });
+  return { name, ips: [ip], reach: ip, look: undefined, shell: undefined, ...found };
+}
+
+function must(shell: Shell | undefined): Shell {
+  if (shell === undefined) throw new CliError('root can no longer log in there');
+  return shell;
+}

@@ -1,0 +1,143 @@
+/** `picket service add`: the usual kinds of services, written as docs/agents.md has them, on what the hosts really have. */
+
+import { agents } from '#src/agents/registry.ts';
+import type { ControlClient } from '#src/api/client.ts';
+import { PATH_LINE } from '#src/apps/setup/look.ts';
+import { offersOf } from '#src/apps/setup/offers.ts';
+import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
+import { addToRm } from '#src/config/add-guest.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { loadConfig } from '#src/config/load.ts';
+import { formatProblem } from '#src/config/report.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { Shell } from '#src/host/ports.ts';
+import { checkPorts, problemsHere } from '../check-host.ts';
+import { guestAddCommand } from '../guest-commands.ts';
+import { readHostname } from '../hostname.ts';
+import { CliError } from '../run.ts';
+import { print } from '../terminal.ts';
+import { askFor } from './ask.ts';
+import { good, isAgreed, putInForce, type Standing, standingConfig } from './change.ts';
+import { withShells } from './hosts.ts';
+import { createSetupPorts, type SetupPorts } from './ports.ts';
+import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
+import { surveyUnit, takeOver, type UnitSurvey } from './units.ts';
+
+const PING_WITHIN = 10_000;
+
+/** Exit code 0 when the service is in cluster.xml, in force on all nodes. */
+export function serviceAddCommand(
+  client: ControlClient,
+  given: { readonly kind: string | undefined; readonly name: string | undefined },
+  options: ServiceOptions,
+): Promise<number> {
+  return withShells(createSetupPorts(options.json !== true), (ports) => add(client, given, options, ports));
+}
+
+async function add(
+  client: ControlClient,
+  given: { readonly kind: string | undefined; readonly name: string | undefined },
+  options: ServiceOptions,
+  ports: SetupPorts,
+): Promise<number> {
+  const { asker, open } = ports;
+  const standing = await standingConfig(client);
+  const kind = await readKind(given.kind, asker);
+  if (given.name === undefined && asker === undefined)
+    throw new CliError('the service needs a name: picket service add KIND NAME', 2);
+  const name =
+    given.name === undefined && asker !== undefined
+      ? await askFor(asker, 'Its name', undefined, (text) => text)
+      : (given.name ?? '');
+  if (kind === 'guest') {
+    const { drbd, ...others } = options;
+    return guestAddCommand(client, name, { ...others, ...(drbd !== undefined && { diskDrbd: [drbd] }) });
+  }
+  const shell = open();
+  const found = await gatherParts(kind, serviceName(name), options, await offersOf(shell), asker);
+  const parts = await withDevice(found, shell);
+  if (parts.address !== undefined) await refuseAddress(parts.address, shell);
+  const edited = addToRm(standing.text, serviceLines(name, parts, options.domain));
+  if ('problem' in edited) throw new CliError(`cluster.xml can't be changed: ${edited.problem}`);
+  good(edited.text);
+  const say = options.json === true ? (): void => {} : print;
+  if (kind.word === 'database' && parts.fileSystem === undefined)
+    say(`Without a --device each node has its own data: what ${name} writes stays on the node where it ran.`);
+  const survey =
+    parts.unit === undefined
+      ? undefined
+      : await surveyUnit(parts.unit, standing.config, await readHostname(createFiles()), open);
+  if (survey !== undefined && parts.unit !== undefined)
+    for (const line of surveyLines(survey, parts.unit)) say(line);
+  await tellWhatLacks(standing, edited.text, name, say);
+  if (!(await isAgreed(edited, options, ports))) return 0;
+  for (const there of survey?.there ?? []) {
+    const why = there.busy.length === 0 ? undefined : await takeOver(there);
+    if (why !== undefined) throw new CliError(`nothing was put in force: ${oneLine(why)}`);
+  }
+  return putInForce(standing, edited, `service ${name} was added`, options, ports);
+}
+
+/** DRBD knows the device of its resource. */
+async function withDevice(parts: ServiceParts, shell: Shell): Promise<ServiceParts> {
+  const { drbd, fileSystem } = parts;
+  if (drbd === undefined || fileSystem === undefined || fileSystem.device !== '') return parts;
+  serviceName(drbd);
+  const { stdout } = await shell.run(`${PATH_LINE}drbdadm sh-dev '${drbd}' 2>/dev/null`, PING_WITHIN);
+  const [device = ''] = stdout.trim().split('\n');
+  if (device === '') throw new CliError(`drbdadm of this host knows no resource ${drbd}`);
+  return { ...parts, fileSystem: { ...fileSystem, device } };
+}
+
+/** A service's address must be in a network of the hosts, and nobody's: two hosts with one address are both hard to reach. */
+async function refuseAddress(address: string, shell: Shell): Promise<void> {
+  const ip = address.replace(/\/.*/, '');
+  const route = await shell.run(`${PATH_LINE}ip route get ${ip} 2>&1`, PING_WITHIN);
+  if (/ via |unreachable/.test(route.stdout))
+    throw new CliError(
+      `no interface of this host is in the network of ${ip}: no host could have that address`,
+    );
+  const { code } = await shell.run(`${PATH_LINE}ping -c 1 -W 1 ${ip} >/dev/null 2>&1`, PING_WITHIN);
+  if (code === 0) throw new CliError(`${ip} answers already: a service needs an address that no host has`);
+}
+
+function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly string[] {
+  return [
+    ...there
+      .filter(({ busy }) => busy.length > 0)
+      .map(
+        ({ node, busy }) =>
+          `${node}: systemctl disable --now ${busy.join(' ')}   (Picket alone is to start it)`,
+      ),
+    ...unknown.map(
+      ([node, why]) =>
+        `${node} was not looked at (${why}); if ${unit} runs there, type there: systemctl disable --now ${unit}`,
+    ),
+  ];
+}
+
+/** What the nodes lack for the new service: this one is asked here, the others by their daemons. */
+async function tellWhatLacks(
+  { client }: Standing,
+  text: string,
+  name: string,
+  say: (line: string) => void,
+): Promise<void> {
+  const file = 'cluster.xml';
+  const { config, fencePlaces } = loadConfig(text, file, agents);
+  if (config === undefined || fencePlaces === undefined) return;
+  const here = await problemsHere(
+    { text, file, config, fencePlaces },
+    await checkPorts(createFiles()),
+    false,
+  );
+  const others = client === undefined ? [] : (await client.configCheck(text, file)).nodes;
+  for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
+    for (const problem of problems ?? []) {
+      // Units that systemd starts are taken care of.
+      if (!problem.path.includes(`/service[${name}]`) || / is enabled: /.test(problem.message)) continue;
+      if (problem.severity === 'error')
+        throw new CliError(`${name} can't run so on ${node}: ${oneLine(formatProblem(problem))}`);
+      say(`${node}: ${oneLine(formatProblem(problem))}`);
+    }
+}

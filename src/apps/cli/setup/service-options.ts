@@ -1,0 +1,166 @@
+/** Finds out what a new service is made of: from options, from what this host has, and for the rest from a person. */
+import { isProblem, type Problem, readIp, readName } from '#src/apps/setup/answers.ts';
+import type { Offers } from '#src/apps/setup/offers.ts';
+import {
+  type FileSystem,
+  SERVICE_KINDS,
+  type ServiceKind,
+  type ServicePart,
+  type ServiceParts,
+} from '#src/apps/setup/service.ts';
+import { CliError } from '../run.ts';
+import { type Asker, askFor } from './ask.ts';
+import type { ChangeOptions } from './change.ts';
+
+export interface ServiceOptions extends ChangeOptions {
+  readonly address?: string;
+  readonly device?: string;
+  readonly mount?: string;
+  readonly fstype?: string;
+  readonly drbd?: string;
+  readonly unit?: string;
+  readonly domain?: string;
+}
+
+const NONE = '-';
+const KIND_WORDS = SERVICE_KINDS.map(({ word }) => word);
+
+/** `guest` has a command of its own. */
+export async function readKind(
+  given: string | undefined,
+  asker: Asker | undefined,
+): Promise<ServiceKind | 'guest'> {
+  const read = (text: string): ServiceKind | 'guest' | Problem =>
+    text === 'guest'
+      ? text
+      : (SERVICE_KINDS.find(({ word }) => word === text) ?? {
+          problem: `"${text}" is no kind of service: ${[...KIND_WORDS, 'guest'].join(', ')}`,
+        });
+  if (given === undefined && asker !== undefined) {
+    for (const { word, summary } of SERVICE_KINDS) asker.say(`  ${word.padEnd(10)}  ${summary}`);
+    asker.say(`  ${'guest'.padEnd(10)}  a guest of libvirt`);
+    return askFor(asker, 'What is it', undefined, read);
+  }
+  return orFail(read(given ?? ''));
+}
+
+/** Throws CliError with all options that are missing where nobody can be asked. */
+export async function gatherParts(
+  kind: ServiceKind,
+  name: string,
+  options: ServiceOptions,
+  offers: Offers,
+  asker: Asker | undefined,
+): Promise<ServiceParts> {
+  const isAsked = (part: ServicePart): boolean => kind.needs === part || kind.offers.includes(part);
+  const missing: string[] = [];
+  /** An option, or the answer; only what the kind needs has to be there. */
+  async function find<T>(
+    part: ServicePart,
+    given: T | undefined,
+    ask: (asker: Asker) => Promise<T | undefined>,
+    option: string,
+  ): Promise<T | undefined> {
+    if (given !== undefined || !isAsked(part)) return given;
+    // With --yes only for what there is no service without.
+    if (asker !== undefined && (kind.needs === part || options.yes !== true)) return ask(asker);
+    if (kind.needs === part) missing.push(option);
+    return undefined;
+  }
+  const known = offers.units.filter((unit) => kind.units.test(unit));
+  const only = known.length === 1 && asker === undefined ? known[0] : undefined;
+  const unit = await find(
+    'unit',
+    options.unit?.replace(/\.service$/, '') ?? only,
+    (one) => askForUnit(one, known, offers),
+    `--unit UNIT${known.length === 0 ? '' : ` (${known.join(', ')})`}`,
+  );
+  const fileSystem = await find(
+    'fileSystem',
+    givenFileSystem(name, options),
+    (one) => askForFileSystem(one, name, kind, offers),
+    '--device DEVICE',
+  );
+  const address = await find(
+    'address',
+    options.address && orFail(readAddress(options.address), '--address'),
+    (one) => askForAddress(one, kind),
+    '--address ADDRESS',
+  );
+  if (asker === undefined && options.yes !== true && options.dryRun !== true) missing.push('--yes');
+  if (missing.length > 0)
+    throw new CliError(`there is no terminal to ask at; missing: ${missing.join(', ')}`, 2);
+  return { drbd: options.drbd, fileSystem, address, unit };
+}
+
+function givenFileSystem(
+  name: string,
+  { device, drbd, mount, fstype }: ServiceOptions,
+): FileSystem | undefined {
+  if (device === undefined && drbd === undefined) {
+    if (mount !== undefined)
+      throw new CliError('--mount needs the --device or the --drbd resource that is mounted there', 2);
+    return undefined;
+  }
+  return { device: device ?? '', mountpoint: mount ?? `/srv/${name}`, type: fstype };
+}
+
+/** An address of a service, with the length of its network or without. */
+function readAddress(text: string): string | Problem {
+  const [, ip = '', length] = /^([^/]*)(\/\d{1,3})?$/.exec(text) ?? [];
+  const found = readIp(ip);
+  return typeof found === 'object' ? found : `${found}${length ?? ''}`;
+}
+
+async function askForUnit(asker: Asker, known: readonly string[], { units }: Offers): Promise<string> {
+  if (known.length > 1) asker.say(`  This host has ${known.join(', ')}.`);
+  return askFor<string>(asker, 'Unit of systemd', known[0], (text) => {
+    const unit = text.replace(/\.service$/, '');
+    return units.includes(unit)
+      ? unit
+      : { problem: `this host has no ${unit || 'such unit'}: systemctl list-unit-files shows all` };
+  });
+}
+
+async function askForFileSystem(
+  asker: Asker,
+  name: string,
+  kind: ServiceKind,
+  { volumes }: Offers,
+): Promise<FileSystem | undefined> {
+  for (const { device, type, size } of volumes) asker.say(`  ${device}  ${type}, ${size}`);
+  const isNeeded = kind.needs === 'fileSystem';
+  const question = isNeeded
+    ? 'Device that all nodes see'
+    : 'Device that all nodes see, for its data (- for none)';
+  const device = await askFor<string>(asker, question, isNeeded ? volumes[0]?.device : NONE, (text) =>
+    /^(?:\/dev\/.+|UUID=.+|LABEL=.+)$/.test(text) || (text === NONE && !isNeeded)
+      ? text
+      : { problem: `"${text}" is no device, such as /dev/disk/by-id/... or UUID=...` },
+  );
+  if (device === NONE) return undefined;
+  const mountpoint = await askFor<string>(asker, '  mounted at', `/srv/${name}`, (text) =>
+    text.startsWith('/') ? text : { problem: `"${text}" is no absolute path` },
+  );
+  return { device, mountpoint, type: volumes.find((volume) => volume.device === device)?.type };
+}
+
+async function askForAddress(asker: Asker, kind: ServiceKind): Promise<string | undefined> {
+  const isNeeded = kind.needs === 'address';
+  const question = isNeeded
+    ? 'Address that moves with it'
+    : 'Address for clients, which moves with it (- for none)';
+  const found = await askFor<string>(asker, question, isNeeded ? undefined : NONE, (text) =>
+    text === NONE && !isNeeded ? text : readAddress(text),
+  );
+  return found === NONE ? undefined : found;
+}
+
+export function serviceName(text: string): string {
+  return orFail(readName(text));
+}
+
+function orFail<T>(found: T | Problem, option?: string): T {
+  if (isProblem(found)) throw new CliError(`${option === undefined ? '' : `${option}: `}${found.problem}`, 2);
+  return found;
+}

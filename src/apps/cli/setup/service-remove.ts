@@ -1,0 +1,37 @@
+/** `picket service remove`: takes a service out of cluster.xml, and says before what happens to what runs. */
+
+import type { ControlClient } from '#src/api/client.ts';
+import { removeService } from '#src/apps/setup/remove-service.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { noSuchService } from '#src/config/no-service.ts';
+import { diffLines } from '../config-diff-text.ts';
+import { CliError } from '../run.ts';
+import { print } from '../terminal.ts';
+import { type ChangeOptions, good, isAgreed, putInForce, standingConfig } from './change.ts';
+import { withShells } from './hosts.ts';
+import { createSetupPorts } from './ports.ts';
+
+/** Exit code 0 when it is out of cluster.xml on all nodes. */
+export async function serviceRemoveCommand(
+  client: ControlClient,
+  name: string,
+  options: ChangeOptions,
+): Promise<number> {
+  const standing = await standingConfig(client);
+  const { services } = standing.config;
+  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+  const id = ids.find((one) => services.some((service) => (service.instanceOf ?? service.id) === one));
+  if (id === undefined) throw new CliError(noSuchService(ids[0] ?? name, services));
+  const edited = removeService(standing.text, id);
+  if ('problem' in edited) throw new CliError(`cluster.xml can't be changed: ${edited.problem}`);
+  good(edited.text);
+  if (standing.client !== undefined && options.json !== true) {
+    const diff = await standing.client.configDiff(edited.text, 'cluster.xml');
+    print(diffLines(diff).slice(1).map(oneLine).join('\n'));
+  }
+  return withShells(createSetupPorts(options.json !== true), async (ports) =>
+    (await isAgreed(edited, options, ports))
+      ? putInForce(standing, edited, `${id} was removed`, options, ports)
+      : 0,
+  );
+}

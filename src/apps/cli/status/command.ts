@@ -1,0 +1,66 @@
+/** `picket status`: asks once, or every second, and shows the answer. */
+
+import type { ControlClient } from '#src/api/client.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { createClock } from '#src/host/clock.ts';
+import type { Clock } from '#src/host/ports.ts';
+import { CliError, explain } from '../run.ts';
+import { palette, print, width } from '../terminal.ts';
+import { check, checkLine, unknown } from './check.ts';
+import { withCoordinatorsWaits } from './elsewhere.ts';
+import { statusText } from './text.ts';
+import { timingText } from './timing.ts';
+import { type Render, watchText } from './watch.ts';
+
+export interface StatusOptions {
+  readonly json?: boolean;
+  readonly watch?: boolean;
+  readonly timing?: boolean;
+  readonly all?: boolean;
+  readonly check?: boolean;
+}
+
+/** With `watch` it returns only when the process ends; a daemon that is away meanwhile is shown, not fatal. */
+export async function statusCommand(client: ControlClient, options: StatusOptions): Promise<number> {
+  const { json = false, watch = false, timing = false } = options;
+  const clock = createClock();
+  if (options.check === true) {
+    if (watch || timing)
+      throw new CliError('--check prints one line: give it without --watch and --timing', 2);
+    return await checkCommand(client, json, clock);
+  }
+  const text = (status: StatusDocument): string => {
+    const look = { width: width(), palette: palette(), all: options.all === true };
+    return timing ? timingText(status, look) : statusText(status, look);
+  };
+  const ask = async (): Promise<StatusDocument> => {
+    const status = await client.status();
+    return json || timing ? status : await withCoordinatorsWaits(status, client, clock);
+  };
+  if (!watch) {
+    const status = await ask();
+    print(json ? JSON.stringify(status, null, 2) : text(status));
+    return 0;
+  }
+  return await watchText(
+    () =>
+      ask().then(
+        (status): Render => (json ? () => JSON.stringify(status) : () => text(status)),
+        (error: unknown): Render => {
+          const words = explain(error);
+          return () => (json ? JSON.stringify({ ok: false, error: words }) : words);
+        },
+      ),
+    clock,
+    json,
+  );
+}
+
+async function checkCommand(client: ControlClient, json: boolean, clock: Clock): Promise<number> {
+  const verdict = await client.status().then(
+    async (status) => check(await withCoordinatorsWaits(status, client, clock)),
+    (error: unknown) => unknown(explain(error)),
+  );
+  print(json ? JSON.stringify(verdict) : checkLine(verdict));
+  return verdict.code;
+}

@@ -1,0 +1,142 @@
+/** Fencing as `picket status` and `picket fences` show it: who could be fenced, and who was. Pure. */
+
+import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts';
+import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import { took } from '#src/config/lengths-of-time.ts';
+import type { Cell } from '../columns.ts';
+import type { Paint, Palette } from '../terminal.ts';
+import { since } from '../times.ts';
+import { listed } from '../words.ts';
+
+type Rows = readonly (readonly Cell[])[];
+
+/** Whether each node could be fenced now; no rows from a daemon that does not say. */
+export function fencingRows(status: StatusDocument, palette: Palette): Rows {
+  const rows = status.nodes.flatMap(({ name, fencing }): Rows => {
+    if (fencing === undefined) return [];
+    const armed = { text: fencing.armed, paint: armedPaint(fencing, palette) };
+    return [[{ text: name }, armed, { text: proven(fencing, status.at) }, { text: fencing.why }]];
+  });
+  return rows.length === 0 ? [] : [head(['Node', 'Armed', 'Proven', 'Why'], palette), ...rows];
+}
+
+/** `all nodes can be fenced, last proven ...`; undefined when a node could not be fenced now, or that is not known. */
+export function calmFencing(status: StatusDocument): string | undefined {
+  const nodes = toBeFenced(status);
+  if (nodes.length === 0 || !nodes.every(({ fencing }) => fencing?.armed === 'yes')) return undefined;
+  const names = listed(nodes.map(({ name }) => name));
+  const able = `${nodes.length === status.nodes.length ? 'all nodes' : names} can be fenced`;
+  const never = nodes.filter(({ fencing }) => fencing?.proven === null);
+  const [first] = never.filter(({ name }) => status.view?.members.includes(name));
+  if (first !== undefined) {
+    const unproven = listed(never.map(({ name }) => name));
+    return `${able}, not yet tried on ${unproven} (on a quiet day: ${commandLine(picket('fence', first.name, '--test'))})`;
+  }
+  const proofs = nodes.flatMap(({ fencing }) => fencing?.proven?.at ?? []);
+  return proofs.length === 0 ? able : `${able}, last proven ${since(Math.min(...proofs), status.at)}`;
+}
+
+/**
+ * Nodes of which it matters now whether they can be fenced. Of the only member that is left nobody expects it. That a node which is away,
+ * or one that a waiting node misses, "can be fenced" reads like advice to do so.
+ */
+export function toBeFenced({ nodes, view, node }: StatusDocument): readonly NodeStatus[] {
+  const [only, ...others] = view?.members ?? [node];
+  return nodes.filter(({ name, standing, fencing }) => {
+    if (fencing === undefined || (others.length === 0 && name === only)) return false;
+    const isAway = view === null || standing === 'fenced' || standing === 'left' || standing === 'never';
+    return !isAway || fencing.armed === 'no';
+  });
+}
+
+/** A sentence for each that could not be fenced now. What a warning says of a device is not said again. */
+export function unarmed(status: StatusDocument, palette: Palette): Rows {
+  const told = new Set(
+    (status.advice ?? []).flatMap(({ node, deviceFault }) =>
+      deviceFault === undefined || node === undefined ? [] : [node],
+    ),
+  );
+  return toBeFenced(status).flatMap(({ name, standing, fencing }): Rows => {
+    if (fencing === undefined || fencing.armed === 'yes') return [];
+    // Of a lost node the wait for its fence tells more.
+    const why = told.has(name) || standing === 'lost' ? 'see above' : fencing.why;
+    const text = `${UNARMED[fencing.armed]}${why === '' ? '' : `: ${why}`}`;
+    return [[{ text: name }, { text, paint: armedPaint(fencing, palette) }]];
+  });
+}
+
+const UNARMED = {
+  no: "can't be fenced",
+  partly: 'can be fenced from some nodes only',
+  unknown: 'not known yet whether it can be fenced',
+} as const;
+
+/** Which node was fenced last, and when; undefined without a fence, and while the last one goes on, which is a wait. */
+export function lastFence({ fences, at }: StatusDocument): string | undefined {
+  const last = fences.find(({ state }) => state !== 'called-off');
+  if (last === undefined || last.ended === null || last.state !== 'fenced') return undefined;
+  const by = last.by === '' ? '' : ` by ${last.by}`;
+  return `${last.node} ${since(last.ended, at)}${by}, ${methodOf(last)}; more: ${commandLine(picket('fences'))}`;
+}
+
+/** `fences`: the newest first. */
+export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[], palette: Palette): Rows {
+  if (fences.length === 0) return [];
+  const rows = fences.map((fence): readonly Cell[] => [
+    { text: fence.node },
+    { text: fence.state, paint: fencePaint(fence, palette) },
+    { text: since(fence.ended ?? fence.began, status.at) },
+    { text: fence.by || '-' },
+    { text: methodOf(fence) },
+    { text: fenceWhy(fence) },
+  ]);
+  return [head(['Node', 'Result', 'Since', 'By', 'Method', 'Why'], palette), ...rows];
+}
+
+function head(titles: readonly string[], palette: Palette): readonly Cell[] {
+  return titles.map((text) => ({ text, paint: palette.dim }));
+}
+
+function methodOf({ method, device = '' }: FenceStatus): string {
+  return [method, device].filter((part) => part !== '').join('/') || '-';
+}
+
+function proven({ proven: proof }: NodeFencing, now: number): string {
+  if (proof === null) return 'never';
+  const how = proof.by === 'test' ? 'tested' : 'fenced';
+  return `${how} ${since(proof.at, now)}${proof.ms === null ? '' : `, took ${took(proof.ms)}`}`;
+}
+
+function armedPaint({ armed }: NodeFencing, palette: Palette): Paint {
+  switch (armed) {
+    case 'yes':
+      return palette.good;
+    case 'partly':
+    case 'unknown':
+      return palette.careful;
+    case 'no':
+      return palette.bad;
+  }
+}
+
+function fencePaint({ state }: FenceStatus, palette: Palette): Paint {
+  switch (state) {
+    case 'fenced':
+      return palette.good;
+    case 'retrying':
+      return palette.bad;
+    case 'waiting':
+    case 'running':
+      return palette.careful;
+    case 'called-off':
+      return palette.dim;
+  }
+}
+
+function fenceWhy({ attempts, state, lastError, evidence }: FenceStatus): string {
+  const tries = attempts > 1 ? `${attempts} attempts` : '';
+  const error = state === 'fenced' || lastError === '' ? '' : lastError;
+  return [tries, error, evidence].filter((part) => part !== '').join('; ');
+}

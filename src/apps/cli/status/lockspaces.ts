@@ -1,0 +1,29 @@
+/** The lockspaces of `picket status`: which nodes have them, and while one is blocked, since when and why. */
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Cell } from '../columns.ts';
+import type { Palette } from '../terminal.ts';
+import { since } from '../times.ts';
+
+export function lockspaceRows(
+  { lockspaces = [], at }: StatusDocument,
+  palette: Palette,
+): readonly (readonly Cell[])[] {
+  if (lockspaces.length === 0) return [];
+  const isQuiet = lockspaces.every(({ state }) => state === 'running');
+  const head = ['Lockspace', 'State', 'Nodes', ...(isQuiet ? [] : ['Since', 'Why'])];
+  const rows = lockspaces.map((one): readonly Cell[] => [
+    { text: one.name },
+    { text: one.state, paint: one.state === 'running' ? palette.good : palette.bad },
+    { text: one.nodes.join(', ') || '-' },
+    ...(isQuiet ? [] : [{ text: since(one.since, at) }, { text: one.why }]),
+  ]);
+  return [head.map((text) => ({ text, paint: palette.dim })), ...rows];
+}
+
+/** `2 running (images, lvm_vg0)`; undefined where there is none, or one that is blocked. */
+export function calmLockspaces({ lockspaces = [] }: StatusDocument): string | undefined {
+  const isCalm = lockspaces.length > 0 && lockspaces.every(({ state }) => state === 'running');
+  return isCalm
+    ? `${lockspaces.length} running (${lockspaces.map(({ name }) => name).join(', ')})`
+    : undefined;
+}

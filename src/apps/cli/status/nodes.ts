@@ -1,0 +1,169 @@
+/** The nodes of `picket status`: who is in, since when, how each link is, and why when something is wrong. */
+
+import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import { duration } from '#src/config/lengths-of-time.ts';
+import type { Cell } from '../columns.ts';
+import type { Paint, Palette } from '../terminal.ts';
+import { since } from '../times.ts';
+
+/** `node1 (this node), node2; all links up`; undefined when something about a node needs a line of its own. */
+export function calmNodes({ nodes: all, view }: StatusDocument): string | undefined {
+  const nodes = withoutDeafLinks(all);
+  if (nodes.length === 0 || view === null || !nodes.every(isCalm)) return undefined;
+  return `${nodes.map(nameText).join(', ')}; all links up`;
+}
+
+function isCalm(node: NodeStatus): boolean {
+  return standingText(node) === 'member' && node.links.every(({ up }) => up) && nodeWhy(node) === '';
+}
+
+/** A sentence for each node. `told`: warnings on the same screen; a link that one of them explains needs no words here. */
+export function nodeSentences(
+  status: StatusDocument,
+  palette: Palette,
+  told: readonly string[],
+): readonly (readonly Cell[])[] {
+  // A link has two ends: beside a member on which one is down, "all links up" would contradict it.
+  const isLinkDown = status.nodes.some(
+    ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
+  );
+  // Without another member nothing is known of the links.
+  const calm = isLinkDown || status.view?.members.length === 1 ? 'member' : 'member, all links up';
+  return withoutDeafLinks(status.nodes).map((node): readonly Cell[] => {
+    if (status.view === null) {
+      const text = [nodeBefore(node, status), ...strangeLinks(node, status)].join('; ');
+      return [{ text: nameText(node) }, { text, paint: palette.careful }];
+    }
+    const paint = nodePaint(node, palette);
+    if (isCalm(node)) return [{ text: nameText(node) }, { text: calm, paint }];
+    const isMember = node.standing === 'member';
+    const down = node.links.filter(({ up }) => isMember && !up).map(({ name }) => `${name} DOWN`);
+    const standing = standingText(node);
+    const state = isMember ? standing : `${standing} since ${since(node.since, status.at)}`;
+    const why = [...reasons(node), ...(isMember ? linkReasons(node, told) : strangeLinks(node, status))].join(
+      '; ',
+    );
+    const text = `${[state, ...down].join(', ')}${why === '' ? '' : `: ${why}`}`;
+    return [{ text: nameText(node) }, { text, paint }];
+  });
+}
+
+/** The nodes; of the others only links that work here: with a cable pulled here, nothing is known of theirs. */
+export function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeStatus[] {
+  const own = nodes.find(({ local }) => local)?.links ?? [];
+  const deaf = new Set(own.flatMap(({ name, up }) => (up ? [] : [name])));
+  if (deaf.size === 0) return nodes;
+  return nodes.map((node) =>
+    node.local ? node : { ...node, links: node.links.filter(({ name }) => !deaf.has(name)) },
+  );
+}
+
+const SILENT = ['', 'not heard', 'never heard'];
+
+/** Of a node that is away it goes without saying that its links are silent. */
+function strangeLinks({ name: node, links: all }: NodeStatus, status: StatusDocument): readonly string[] {
+  const told = [...status.warnings, ...status.waits.map(({ what }) => what)];
+  if (told.some((text) => text.includes(`${node} is alive`))) return [];
+  const strange = all.filter(({ up, reason }) => !up && !SILENT.includes(reason));
+  return byReason(strange.map(({ name, reason }) => [name, reason]));
+}
+
+/** `lan0, lan1: no carrier`: each reason once. */
+function byReason(links: readonly (readonly [name: string, reason: string])[]): readonly string[] {
+  return [...Map.groupBy(links, ([, reason]) => reason)].map(
+    ([reason, same]) => `${same.map(([name]) => name).join(', ')}: ${reason}`,
+  );
+}
+
+export function nodeRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
+  if (status.nodes.length === 0) return [];
+  const head = ['Node', 'State', 'Since', 'Links', 'Why'].map((text) => ({ text, paint: palette.dim }));
+  const rows = withoutDeafLinks(status.nodes).map((node): readonly Cell[] => [
+    { text: nameText(node) },
+    status.view === null
+      ? { text: nodeBefore(node, status), paint: palette.careful }
+      : { text: nodeState(node), paint: nodePaint(node, palette) },
+    { text: since(node.since, status.at) },
+    {
+      text: links(node),
+      paint: node.links.every((link) => link.up) ? palette.good : palette.careful,
+    },
+    { text: nodeWhy(node) },
+  ]);
+  return [head, ...rows];
+}
+
+function nameText({ name, local }: NodeStatus): string {
+  return local ? `${name} (this node)` : name;
+}
+
+/** State of a node while this node has no view. None is a member then; what is known of the others may be outdated. */
+function nodeBefore({ local, standing, peer }: NodeStatus, { state, viewEnded }: StatusDocument): string {
+  if (local) return state === 'joining' && viewEnded !== undefined ? 'up, without a view' : state;
+  const known = `last known: ${standing}`;
+  return peer === 'up' || peer === 'late' ? `${peer}, ${known}` : known;
+}
+
+/** Standing in the ledger, and the detector's state if it differs: a member may be late, one that left may be back. */
+function nodeState(node: NodeStatus): string {
+  const state = standingText(node);
+  return node.standby === undefined ? state : `${state}, standby`;
+}
+
+function standingText({ standing, peer }: NodeStatus): string {
+  // Of one that is away nothing else is expected than silence.
+  const expected = standing === 'member' ? ['up'] : ['left', 'dead'];
+  if (peer === 'self' || peer === 'unknown' || expected.includes(peer)) return standing;
+  return `${standing}, ${peer}`;
+}
+
+function nodePaint(node: NodeStatus, palette: Palette): Paint {
+  if (node.standing === 'member' && node.standby !== undefined) return palette.careful;
+  if (node.standing === 'member')
+    return node.peer === 'up' || node.peer === 'self' ? palette.good : palette.careful;
+  if (node.standing === 'held') return palette.careful;
+  return node.standing === 'lost' ? palette.bad : palette.dim;
+}
+
+function links(node: NodeStatus): string {
+  const up = node.local ? '' : ' up';
+  return node.links.map((link) => `${link.name}${link.up ? up : ' DOWN'}`).join(' ') || '-';
+}
+
+function nodeWhy(node: NodeStatus): string {
+  return [...reasons(node), ...linkReasons(node)].join('; ');
+}
+
+/** Without the way back that a daemon adds: it stands with what the node's absence means. */
+export function whyAway({ why, steps: [step] = [] }: NodeStatus): string {
+  const at = step === undefined ? -1 : why.indexOf(commandLine(step));
+  return at < 0 ? why : why.slice(0, Math.max(0, why.lastIndexOf('; ', at)));
+}
+
+function reasons(node: NodeStatus): readonly string[] {
+  const parts = node.standing === 'member' ? [] : [whyAway(node)];
+  if (node.standby !== undefined) parts.push(standbyWhy(node, node.standby.who));
+  for (const { name, state, why } of node.health ?? []) {
+    if (state === 'failing') parts.push(`unwell (${name}): ${why}`);
+  }
+  if (node.watchdog?.armed === false && node.standing === 'member') parts.push('its watchdog is not armed');
+  return parts.filter((part) => part !== '');
+}
+
+function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] = []): readonly string[] {
+  return byReason(
+    all.flatMap(({ name, up, silentFor, reason }): readonly (readonly [string, string])[] => {
+      if (up || told.some((text) => text.startsWith(`link ${name}: `))) return [];
+      if (local) return [[name, reason]];
+      const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
+      return [[name, SILENT.includes(reason) ? silent : `${reason}, ${silent}`]];
+    }),
+  );
+}
+
+function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {
+  const by = who === '' ? '' : ` by ${who}`;
+  if (reboot === undefined || reboot.failed !== null) return `in standby${by}: picket online ${name}`;
+  return standing === 'member' ? `to be rebooted${by}` : `reboots${by}`;
+}

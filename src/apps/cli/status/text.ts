@@ -1,0 +1,157 @@
+/** `picket status` in text: first what is wrong or waited for, then what runs where. Pure: document in, lines out. */
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { type Cell, columns, wrap } from '../columns.ts';
+import type { Look } from '../terminal.ts';
+import { clockTime } from '../times.ts';
+import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
+import { calmFencing, fenceRows, fencingRows, lastFence, unarmed } from './fencing.ts';
+import { calmLockspaces, lockspaceRows } from './lockspaces.ts';
+import { calmNodes, nodeRows, nodeSentences } from './nodes.ts';
+import { redundancy } from './redundancy.ts';
+import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
+import { failures, waits, warnings } from './trouble.ts';
+
+const FENCES_SHOWN = 5;
+
+/** Lines that stand together, most with a heading above them. */
+type Section = readonly string[];
+
+/** Fits on a screen, unless `all` is asked for: what is as it should be takes a line, and each cause is told once. */
+export function statusText(status: StatusDocument, look: Look): string {
+  return [
+    header(status, look),
+    look.all === true || isAway(status) ? failoverLines(status, look.width) : [],
+    failures(status, look),
+    waits(status, look),
+    warnings(status, look),
+    ...(look.all === true ? wholeTables(status, look) : shortTables(status, look)),
+  ]
+    .filter((section) => section.length > 0)
+    .map((section) => section.join('\n'))
+    .join('\n\n');
+}
+
+function wholeTables(status: StatusDocument, look: Look): readonly Section[] {
+  const { palette } = look;
+  return [
+    table('Nodes', nodeRows(status, palette), look),
+    table('Fencing', fencingRows(status, palette), look),
+    table('Lockspaces', lockspaceRows(status, palette), look),
+    table(serviceTitle(status), serviceRows(status, palette), look),
+    table('Last fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), look),
+  ];
+}
+
+/** Tables of what needs a look; then all that is well, a line each. */
+function shortTables(status: StatusDocument, look: Look): readonly Section[] {
+  const { palette, width } = look;
+  const nodes = calmNodes(status);
+  const fencing = calmFencing(status);
+  const lockspaces = calmLockspaces(status);
+  const after = aftermath(status);
+  const calm: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
+    ['Nodes', nodes],
+    ['Fencing', fencing],
+    ['Lockspaces', lockspaces],
+    ['Last failover', isAway(status) ? undefined : failoverLine(status)],
+    ['Since then', after?.text, after?.steps],
+    ['Last fence', lastFence(status)],
+  ];
+  const lines = calm.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>
+    text === ''
+      ? []
+      : [
+          [
+            { text: `${title}:`, paint: palette.heading },
+            { text, steps },
+          ],
+        ],
+  );
+  return [
+    services(status, look),
+    nodes === undefined ? table('Nodes', nodeSentences(status, palette, status.warnings), look) : [],
+    fencing === undefined ? table('Fencing', unarmed(status, palette), look) : [],
+    lockspaces === undefined ? table('Lockspaces', lockspaceRows(status, palette), look) : [],
+    columns(lines, width, 0),
+  ];
+}
+
+function services(status: StatusDocument, look: Look): Section {
+  const { palette, width } = look;
+  const told = new Set([
+    ...failedServices(status).map(({ id }) => id),
+    ...status.waits.flatMap(({ service }) => service ?? []),
+    ...frozenInWarnings(status),
+  ]);
+  const { perNode, rows, unlisted } = serviceSummary(status, told, palette);
+  if (perNode === '') return table(serviceTitle(status), rows, look);
+  return [
+    palette.heading(serviceTitle(status)),
+    ...columns([[{ text: `${perNode} (one by one: picket status --all)` }]], width, 2),
+    ...columns(rows, width, 2),
+    ...(unlisted === 0 ? [] : [`  and ${unlisted} more`]),
+  ];
+}
+
+/** Services that a warning calls frozen, with the way out. */
+function frozenInWarnings({ services, advice = [] }: StatusDocument): readonly string[] {
+  const typed = new Set(advice.flatMap(({ steps = [] }) => steps.map(commandLine)));
+  return services.flatMap(({ id }) => (typed.has(commandLine(picket('thaw', id))) ? [id] : []));
+}
+
+function header(status: StatusDocument, { palette, width }: Look): readonly string[] {
+  const { view, at } = status;
+  const name = `Cluster ${palette.heading(status.cluster)}`;
+  const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
+  const answered = `config version ${status.configVersion}${digest}, seen by ${status.node} at ${clockTime(at, at)}`;
+  if (view === null) {
+    const state = status.state === 'joining' ? withoutView(status) : status.state;
+    return [`${name}: ${palette.careful(state)}`, answered];
+  }
+  const quorum = view.quorate ? palette.good('quorate') : palette.bad('NOT QUORATE');
+  const leaving = status.state === 'leaving' ? `, ${palette.careful(`${status.node} is leaving`)}` : '';
+  const missing = redundancy(status);
+  const lines = [
+    `${name}: ${quorum}, coordinator ${view.coordinator}, view ${view.epoch}${leaving}`,
+    answered,
+  ];
+  const words = [status.maintenance && 'MAINTENANCE', status.locked && 'LOCKED'].filter(
+    (word) => word !== undefined,
+  );
+  if (words.length > 0) lines.push(palette.bad(words.join(', ')));
+  if (!view.quorate || !view.mayStart) {
+    const starts = view.mayStart ? '' : 'nothing new is started: ';
+    lines.push(...wrap(oneLine(`${starts}${view.reason}`), width).map(palette.bad));
+  }
+  if (missing !== undefined)
+    lines.push(...wrap(oneLine(missing.text), width, missing.steps).map(palette.bad));
+  return lines;
+}
+
+export function withoutView({ viewEnded, at }: StatusDocument): string {
+  return viewEnded === undefined
+    ? 'joining: no view of the cluster yet'
+    : `no view of the cluster since ${clockTime(viewEnded, at)}`;
+}
+
+function serviceTitle(status: StatusDocument): string {
+  const known = status.services.find(({ lastKnown }) => lastKnown !== undefined)?.lastKnown;
+  if (known !== undefined) {
+    const when = clockTime(known.at, status.at);
+    return `Services, as last known at ${when} (nothing is started while this node waits)`;
+  }
+  const parts = serviceCounts(status).map(([state, count]) => `${count} ${state}`);
+  return parts.length === 0 ? 'Services' : `Services: ${parts.join(', ')}`;
+}
+
+function table(
+  title: string,
+  rows: readonly (readonly Cell[])[],
+  { palette, width }: Look,
+): readonly string[] {
+  return rows.length === 0 ? [] : [palette.heading(title), ...columns(rows, width, 2)];
+}

@@ -1,0 +1,164 @@
+/** The top of `picket status`: what has failed, what is waited for, and warnings; each cause once. Pure. */
+
+import type { ServiceStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import { duration } from '#src/config/lengths-of-time.ts';
+import { type Cell, columns } from '../columns.ts';
+import type { Look } from '../terminal.ts';
+import { clockTime, since } from '../times.ts';
+import { firstOf } from '../words.ts';
+import { redundancy } from './redundancy.ts';
+import { failedServices, stuckText } from './services.ts';
+
+type Rows = readonly (readonly Cell[])[];
+
+/** The most that one section tells in full, so that the screen holds what follows; `--all` tells all. */
+const TOLD = 5;
+/** Names that stand beside the first service with the same cause. */
+const NAMED = 4;
+
+/** Something about one service or more, in the words for the first of them. */
+export interface Told<T> {
+  readonly first: T;
+  readonly others: readonly string[];
+}
+
+/** Services that need a person, with the way out; with `all` the table of services has the same. */
+export function failures(status: StatusDocument, look: Look): readonly string[] {
+  if (look.all === true) return [];
+  const same = sameFailures(status);
+  const rows = same.slice(0, TOLD).flatMap(({ first, others }): Rows => {
+    const text = `${stuckText(first)} since ${since(first.since, status.at)}: ${first.why}`;
+    return [[{ text: '!' }, { text, steps: first.steps }], ...also(others, '', 'the same for ')];
+  });
+  return section('FAILED', look.palette.bad, [...columns(rows, look.width, 2), ...more(same.length, look)]);
+}
+
+/** Services that need a person, each cause once. */
+export function sameFailures(status: StatusDocument): readonly Told<ServiceStatus>[] {
+  return together(
+    failedServices(status).map((service) => ({ ...service, service: service.id })),
+    ({ why, owner }) => `${owner}\n${why}`,
+  );
+}
+
+export function waits(status: StatusDocument, look: Look): readonly string[] {
+  const { palette, width, all } = look;
+  const same = all === true ? status.waits.map((first) => ({ first, others: [] })) : sameWaits(status);
+  const lines = same
+    .slice(0, all === true ? undefined : TOLD)
+    .flatMap(({ first, others }) => [
+      ...columns([[{ text: first.what, paint: palette.careful }]], width, 2),
+      ...columns([...also(others, 'also:'), ...waitRows(first, status.at)], width, 4),
+    ]);
+  return section('WAITING', palette.careful, [...lines, ...more(same.length, look)]);
+}
+
+/** Waits with the same cause and the same end are one. */
+export function sameWaits(status: StatusDocument): readonly Told<Wait>[] {
+  return together(inOrder(status), ({ what, ends }) => `${what}\n${ends}`);
+}
+
+/** Migrations last: they go on by themselves. */
+function inOrder({ waits: listed, services }: StatusDocument): readonly Wait[] {
+  const moving = new Set(services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
+  const isMoving = ({ service = '' }: Wait): boolean => moving.has(service);
+  return [...listed.filter((wait) => !isMoving(wait)), ...listed.filter(isMoving)];
+}
+
+/** Stands between the ways in which a wait can end, each of which gets a line of its own. */
+const ALTERNATIVE = '; or, ';
+
+/** The ways in which a wait ends, each with the words before it. */
+export function waysOut({ ends }: Wait): readonly { readonly title: string; readonly text: string }[] {
+  return ends.split(ALTERNATIVE).map((text, index) => {
+    // What only an operator ends, such as a lock, comes as `run: ...`.
+    const first = /^run\b/.test(text) ? 'to end it:' : 'ends when:';
+    return { title: index === 0 ? first : 'or:', text };
+  });
+}
+
+/** A time at which something is only tried again must not be read as the end of the trouble. */
+export function untilTitle({ retries }: Wait): string {
+  return retries === true ? 'next try' : 'until';
+}
+
+function waitRows(wait: Wait, now: number): Rows {
+  const { since: from, until, steps } = wait;
+  const end =
+    until === null || until <= now
+      ? ''
+      : `   ${untilTitle(wait)}: ${clockTime(until, now)} (${duration(until - now)} left)`;
+  return [
+    [{ text: 'since:' }, { text: `${since(from, now)}${end}` }],
+    ...waysOut(wait).map(({ title, text }): readonly Cell[] => [{ text: title }, { text, steps }]),
+  ];
+}
+
+export function warnings(status: StatusDocument, look: Look): readonly string[] {
+  const told = look.all === true ? status.warnings : newWarnings(status);
+  const rows = told.slice(0, look.all === true ? undefined : TOLD).map((text): readonly Cell[] => {
+    const { steps, since: from } = status.advice?.find(({ warning }) => warning === text) ?? {};
+    const when = from === undefined ? '' : ` [since ${since(from, status.at)}]`;
+    return [{ text: '!' }, { text: `${text}${when}`, steps }];
+  });
+  return section('WARNINGS', look.palette.careful, [
+    ...columns(rows, look.width, 2),
+    ...more(told.length, look),
+  ]);
+}
+
+/**
+ * Without those about a fence device that a wait names as the cause (its node is lost, and can't be fenced), and without
+ * those whose way out stands above: in the line about redundancy, or in `said`.
+ */
+export function newWarnings(status: StatusDocument, said: readonly Step[] = []): readonly string[] {
+  const { warnings: all, advice = [], waits: listed } = status;
+  const above = new Set([...(redundancy(status)?.steps ?? []), ...said].map(commandLine));
+  const told = advice.flatMap(({ warning, node, deviceFault, steps = [] }) => {
+    if (listed.some((wait) => isSameLook(wait.steps ?? [], steps))) return [warning];
+    if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return [warning];
+    const isTold =
+      deviceFault !== undefined &&
+      listed.some(({ what }) => what.startsWith(`${node} is lost`) && what.includes(deviceFault));
+    return isTold ? [warning] : [];
+  });
+  return all.filter((text) => !told.includes(text));
+}
+
+/** Whether both propose the very same on the same hosts, and nothing else: they are about one cause then. */
+function isSameLook(a: readonly Step[], b: readonly Step[]): boolean {
+  const typed = (steps: readonly Step[]): string =>
+    steps.map((step) => `${step.on} ${commandLine(step)}`).join('\n');
+  return a.length > 0 && a.every(({ on }) => on !== undefined) && typed(a) === typed(b);
+}
+
+/** What says the same of several services becomes one. `words`: everything that has to be the same but for their ids. */
+function together<T extends { readonly service?: string }>(
+  all: readonly T[],
+  words: (one: T) => string,
+): readonly Told<T>[] {
+  const same = Map.groupBy(all, (one) =>
+    one.service === undefined ? words(one) : words(one).replaceAll(one.service, '\0'),
+  );
+  return [...same.values()].flatMap(([first, ...others]) =>
+    first === undefined ? [] : [{ first, others: others.map(({ service = '' }) => service) }],
+  );
+}
+
+function also(others: readonly string[], title: string, words = ''): Rows {
+  if (others.length === 0) return [];
+  return [[{ text: title }, { text: `${words}${firstOf(others, NAMED)}` }]];
+}
+
+function more(count: number, { all }: Look): readonly string[] {
+  return all === true || count <= TOLD ? [] : [`  and ${count - TOLD} more: picket status --all`];
+}
+
+function section(
+  title: string,
+  paint: (text: string) => string,
+  lines: readonly string[],
+): readonly string[] {
+  return lines.length === 0 ? [] : [paint(title), ...lines];
+}

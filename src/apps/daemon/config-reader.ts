@@ -1,0 +1,55 @@
+/**
+ * Reads the text of a cluster.xml without delaying heartbeats, which the daemon's thread has to send meanwhile: a file
+ * with hundreds of services is read in a thread of its own, which ends afterwards.
+ */
+import { Worker } from 'node:worker_threads';
+import type { ReadFile } from '#src/cluster/base/configuration.ts';
+import { programFile } from '#src/host/installation.ts';
+import { type ForHost, type HostText, questionsFor } from './host-text.ts';
+import { type ConfigText, readConfig } from './read-config.ts';
+
+/** Longest text that the daemon's own thread reads, within some ten milliseconds. */
+const SHORT = 64 * 1024;
+
+export function parse(text: string, name: string): Promise<ReadFile> {
+  return read({ text, name });
+}
+
+/** See ConfigurationSource; `isNew`: the text is to come into force. */
+export function complete(
+  text: string,
+  name: string,
+  inForce: string | undefined,
+  isNew: boolean,
+): Promise<ReadFile> {
+  return read({ text, name, restore: { inForce, isNew } });
+}
+
+/** See {@link questionsFor}. Never rejects. */
+export async function readForHost(task: HostText): Promise<ForHost> {
+  if (task.text.length <= SHORT) return questionsFor(task);
+  const found = await inThread<ForHost>(task);
+  return typeof found === 'string' ? { problems: [] } : found;
+}
+
+/** Reads a file, in a thread if it is long. Never rejects. */
+async function read(task: ConfigText): Promise<ReadFile> {
+  if (task.text.length <= SHORT) return readConfig(task);
+  const found = await inThread<ReadFile>(task);
+  if (typeof found !== 'string') return found;
+  return { configuration: undefined, problems: [`${task.name}: it can't be read: ${found}`] };
+}
+
+/** Runs a task in a thread. Returns its result, or the reason why there is none. */
+async function inThread<Found extends object>(task: ConfigText | HostText): Promise<Found | string> {
+  const thread = new Worker(programFile('daemon/config-thread'), { workerData: task });
+  try {
+    return await new Promise<Found>((resolve, reject) => {
+      thread.on('message', resolve);
+      thread.on('error', reject);
+      thread.on('exit', () => reject(new Error('its thread has ended')));
+    });
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}

@@ -1,0 +1,92 @@
+/** Sources of the daemon's configuration: cluster.xml, the version last in force here, and the versions kept. */
+
+import { type ConfigStore, createConfigStore } from '#src/cluster/base/config-store.ts';
+import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
+import { configRecord } from '#src/cluster/ledger/config-record.ts';
+import { exposure } from '#src/config/secrets/secrets.ts';
+import { decodeText } from '#src/config/xml/decode.ts';
+import { withVersion } from '#src/config/xml/edit.ts';
+import { type Files, HostError, type Log } from '#src/host/ports.ts';
+import { toLedger } from '#src/membership/ledger.ts';
+import type { DurableState } from '#src/membership/ledger-store.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import { complete, parse } from './config-reader.ts';
+import { SettingsError } from './settings.ts';
+
+const OLD_CONFIG = '/etc/cluster/cluster.conf';
+export const DEFAULT_CONFIG = '/etc/picket/cluster.xml';
+/** Mode of a new file: for its owner and group, since it may hold passwords. */
+const NEW_MODE = 0o640;
+
+/**
+ * `path` is the file, `folder` keeps the versions. A version that was in force goes before a newer file, which has to
+ * be pushed first. Throws SettingsError when there is no configuration to begin with, LaterFormatError when a later
+ * version of Picket has written what is stored.
+ */
+export async function openConfiguration(
+  files: Files,
+  log: Log,
+  path: string,
+  folder: string,
+  { records }: DurableState,
+): Promise<ConfigurationSource> {
+  const store = createConfigStore(files, folder, log);
+  await store.open();
+  const inForce = await kept(store.get, configRecord(toLedger(records))?.digest);
+  const file = await readFile(files, path, inForce?.text);
+  const first = inForce ?? file.configuration;
+  if (first === undefined) throw new SettingsError(file.problems);
+  const { mode = 0 } = (await files.stat(path)) ?? {};
+  const exposed = file.hasSecrets === true ? exposure(path, mode) : undefined;
+  if (exposed !== undefined) log.warn({ path }, `cluster.xml: ${exposed}`);
+  return {
+    first,
+    file,
+    store,
+    path,
+    parse,
+    complete: (text, name, current) => complete(text, name, current, true),
+    withVersion,
+    readFile: (text) => readFile(files, path, text),
+    writeFile: (text) => writeFile(files, store, path, text),
+  };
+}
+
+async function kept(
+  get: (digest: string) => Promise<string | undefined>,
+  digest: string | undefined,
+): Promise<Configuration | undefined> {
+  const text = digest === undefined ? undefined : await get(digest);
+  return text === undefined ? undefined : (await parse(text, 'cluster.xml')).configuration;
+}
+
+/** Reads and checks cluster.xml; without one at the default place, an old cluster.conf. Never rejects. */
+async function readFile(files: Files, path: string, inForce: string | undefined): Promise<ReadFile> {
+  try {
+    let name = path;
+    let bytes = await files.read(path);
+    if (bytes === undefined && path === DEFAULT_CONFIG) {
+      name = OLD_CONFIG;
+      bytes = await files.read(OLD_CONFIG);
+    }
+    if (bytes !== undefined) return complete(decodeText(bytes), name, inForce, false);
+    const problem = `there is no ${path}: write one (see cluster.xml.example), or give --config FILE`;
+    return { configuration: undefined, problems: [problem] };
+  } catch (error) {
+    if (error instanceof HostError) return { configuration: undefined, problems: [error.message] };
+    throw error;
+  }
+}
+
+/** Writes cluster.xml. The old file is kept beside it, unless it was in force, or differs only in hidden values. */
+async function writeFile(files: Files, store: ConfigStore, path: string, text: string): Promise<void> {
+  const mode = (await files.stat(path))?.mode ?? NEW_MODE;
+  const bytes = await files.read(path);
+  const before = decodeText(bytes ?? new Uint8Array());
+  const digest = checksum(before);
+  const isKnown =
+    (await store.history()).some((entry) => entry.digest === digest) ||
+    (await complete(before, path, text, false)).configuration?.text === text;
+  if (bytes !== undefined && !isKnown) await files.writeDurably(`${path}.old`, bytes, mode);
+  await files.writeDurably(path, Buffer.from(text), mode);
+}

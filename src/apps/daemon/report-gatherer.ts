@@ -1,0 +1,49 @@
+/**
+ * Gathers this host's part of `picket report` in a program of its own, which yields to everything else on the host. The
+ * part lies in /run/picket meanwhile: the disk of /var/lib/picket may be the trouble.
+ */
+import type { GatherReport } from '#src/api/types/report.ts';
+import { commandFile } from '#src/host/installation.ts';
+import { type Host, HostError, type Millis } from '#src/host/ports.ts';
+import type { DaemonOptions } from './options.ts';
+import { USUAL_PATH } from './usual-path.ts';
+
+/** The program ends by itself before. */
+const GATHER_MS: Millis = 130_000;
+/** It gets the processor when nobody else wants it, and where memory is short it goes before any guest. */
+const YIELDING = '{ echo 1000 >/proc/$$/oom_score_adj; } 2>/dev/null; exec nice -n 19 "$@"';
+/** Bytes of a part, in gzip. */
+const LIMIT = 16 * 1024 * 1024;
+
+export function createReportGatherer(
+  { commands, files }: Pick<Host, 'commands' | 'files'>,
+  node: string,
+  { config, state, run }: Pick<DaemonOptions, 'config' | 'state' | 'run'>,
+): GatherReport {
+  const path = `${run}/report.part`;
+
+  async function part(): Promise<Uint8Array | { readonly problem: string }> {
+    const size = (await files.stat(path))?.size ?? 0;
+    if (size > LIMIT) return { problem: `its part is too long (${size} bytes): ask for a shorter time` };
+    return (await files.read(path)) ?? { problem: 'its part of the report is missing' };
+  }
+
+  return async ({ from, to }) => {
+    const args = ['-c', YIELDING, 'picket-report', commandFile('picket')];
+    args.push('--socket', `${run}/control.sock`, 'report');
+    args.push('--part', path, '--node', node, '--config', config, '--state', state);
+    args.push('--from', `@${from / 1000}`, '--to', `@${to / 1000}`);
+    const env = { PATH: process.env['PATH'] ?? USUAL_PATH, LC_ALL: 'C.UTF-8' };
+    try {
+      const outcome = await commands.run({ file: 'sh', args, env, timeout: GATHER_MS });
+      if (outcome.kind === 'exited' && outcome.code === 0) return await part();
+      const why = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim().split('\n').at(-1);
+      return { problem: `it could not gather its part: ${why || outcome.kind}` };
+    } catch (error) {
+      if (!(error instanceof HostError)) throw error;
+      return { problem: `it could not gather its part: ${error.message}` };
+    } finally {
+      await files.remove(path).catch(() => {});
+    }
+  };
+}

@@ -1,0 +1,265 @@
+/** The daemon's life: assemble the node, join, serve operators and systemd, and leave. */
+import { hostname } from 'node:os';
+import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
+import { keepLogsSmall } from '#src/agents/process-log.ts';
+import { agents } from '#src/agents/registry.ts';
+import { createUnitGuard } from '#src/agents/unit-guard.ts';
+import { serveControl } from '#src/api/server.ts';
+import { createEventLog } from '#src/cluster/base/event-log.ts';
+import { runningConfig } from '#src/cluster/config/local-config.ts';
+import { restartsText } from '#src/cluster/health/restart-watch.ts';
+import { Node } from '#src/cluster/node.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { largeFiles } from '#src/conditions/large-files.ts';
+import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
+import * as sockets from '#src/host/control-socket.ts';
+import { type Scarcity, scarcity } from '#src/host/free-space.ts';
+import { type Host, pause } from '#src/host/ports.ts';
+import { createDurableFolder, type DurableFolder } from '#src/membership/durable-folder.ts';
+import { nextIncarnation } from '#src/membership/incarnation.ts';
+import { createLedgerStore } from '#src/membership/ledger-store.ts';
+import { lookAtHost } from '#src/preflight/look-at-host.ts';
+import { VERSION } from '#src/wire/version.ts';
+import { openConfiguration } from './config-source.ts';
+import { createHostCheck } from './host-check.ts';
+import { readMetricsAddress } from './metrics-address.ts';
+import type { DaemonOptions } from './options.ts';
+import { rebootHost } from './reboot-program.ts';
+import { createReportGatherer } from './report-gatherer.ts';
+import { findSelf, readKeys, rereadKeys } from './settings.ts';
+import { serveStatus } from './status-thread.ts';
+import { timedFiles } from './write-times.ts';
+
+export interface Daemon {
+  /** Moves the services away and leaves, as soon as nothing keeps the node here. */
+  leave(): Promise<void>;
+  /** Ends the daemon but not the services, for one that takes over at once: the peers are told, and wait for it. */
+  restart(): Promise<void>;
+  /** Leaves, so that nobody fences this node, and has the host rebooted. */
+  reboot(): Promise<RebootOutcome>;
+  /** Tells the other nodes why this host was not rebooted. */
+  notRebooted(why: string): void;
+  reload(): Promise<void>;
+}
+
+type RebootOutcome =
+  /** The host goes down; the daemon may end. */
+  | { readonly kind: 'reboots' }
+  /** The node could not leave, and goes on as a member. */
+  | { readonly kind: 'stays' }
+  /** The node has left, but its host does not reboot. */
+  | { readonly kind: 'failed'; readonly why: string };
+
+/** Operations that an operator may ask for; each begins after the request is answered. */
+interface Asked {
+  readonly restart: () => void;
+  readonly reboot: () => void;
+}
+
+/** How long a restart may take to close what is open. */
+const END_MS = 5_000;
+const HOUSEKEEPING_MS = 60_000;
+const STATUS_MS = 5_000;
+/** Restarts by systemd that are more than an accident. */
+const OFTEN = 3;
+const STEADY_MS = 10 * 60_000;
+
+/** Rejects with SettingsError or HostError when the daemon can't begin. */
+export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked): Promise<Daemon> {
+  const { files, log, clock, notify, commands } = host;
+  await files.makeFolder(options.state, 0o700);
+  const timed = timedFiles(files, clock);
+  const folder = createDurableFolder(timed.files, options.state, log);
+  const store = createLedgerStore(timed.files, folder, log);
+  const { state, problem } = await store.load();
+  const versions = `${options.state}/config`;
+  const configuration = await openConfiguration(files, log, options.config, versions, state);
+  for (const line of configuration.file.problems) log.warn({}, line);
+  const config = runningConfig(configuration);
+  const self = findSelf(config, options.node, hostname());
+  const keys = await readKeys(files, config, process.getuid?.() ?? 0);
+
+  await files.makeFolder(options.run, 0o755);
+  const own = state.known.filter(({ id }) => id === self.id).map((member) => member.incarnation);
+  const incarnation = await nextIncarnation(files, folder, host.kernel.bootId(), own);
+
+  const events = createEventLog({
+    clock,
+    files,
+    log,
+    path: `${options.state}/events.jsonl`,
+    start: incarnation.count,
+  });
+  const node = new Node({
+    version: VERSION,
+    self,
+    incarnation,
+    config,
+    keys,
+    store,
+    initial: state,
+    agents,
+    catalog: createAgentCatalog({ commands, clock, log }),
+    events,
+    runFolder: options.run,
+    guestsFolder: `${options.state}/guests`,
+    inSyncPath: `${options.state}/drbd.json`,
+    ...(options.dmiFolder !== undefined && { dmiFolder: options.dmiFolder }),
+    drbd: createDrbd(commands, process.env['PATH']),
+    ports: host,
+    log,
+    ...asked,
+    configuration,
+    checkHost: createHostCheck(host, { node: self.name, runFolder: options.run, path: options.config }),
+    lookAtHost: async () => {
+      const slowest = timed.slowest();
+      return { ...(await lookAtHost(host, options.state)), ...(slowest && { slowest }) };
+    },
+    gatherReport: createReportGatherer(host, self.name, options),
+    ...(process.env['PICKET_GUARD_UNITS'] === '1' && {
+      guardUnits: createUnitGuard({ runFolder: options.run, ports: host, log }),
+    }),
+    rereadKeys: () => rereadKeys(files, config),
+  });
+  node.warn('ledger', problem);
+  log.info({ version: VERSION, node: self.name, cluster: config.name, incarnation }, 'picketd starts');
+
+  const writable = await serveControl({
+    control: node,
+    clock,
+    log,
+    sockets,
+    socketPath: `${options.run}/control.sock`,
+    access: 'write',
+  });
+  const metrics = readMetricsAddress(options.metrics);
+  if (typeof metrics === 'string') {
+    // No reason for the daemon not to start: then its node would be fenced.
+    node.warn('metrics', metrics);
+    log.error({}, metrics);
+  }
+  const address = typeof metrics === 'string' ? undefined : metrics;
+  const readable = serveStatus(
+    node,
+    { socketPath: `${options.run}/status.sock`, metrics: address },
+    clock,
+    log,
+  );
+  await node.start();
+  keepHouse(host, node, folder);
+  void tellRestarts(host, node, self.name, folder.path);
+  keepLogsSmall(host, options.run);
+  notify.ready();
+  log.info({ node: self.name }, 'picketd is ready');
+
+  async function end(): Promise<void> {
+    await node.stop();
+    await Promise.all([writable.close(), readable.close(), events.flush()]);
+  }
+
+  return {
+    async restart() {
+      log.info({ node: self.name }, 'restarting: the services here go on, the other nodes wait');
+      await node.restarting();
+      // A fence agent that can't be ended must not outlast the others' patience.
+      await Promise.race([end(), pause(clock, END_MS)]);
+      log.info({ node: self.name }, 'picketd ends and comes back');
+    },
+    async reboot() {
+      log.info({ node: self.name }, 'an operator wants this host rebooted: leaving the cluster first');
+      const stays = await node.leave();
+      if (stays !== undefined) {
+        log.error({ reason: stays }, 'this node may not leave, so its host is not rebooted');
+        await node.notRebooted(`it could not leave the cluster: ${stays}`);
+        return { kind: 'stays' };
+      }
+      const why = await rebootHost(commands, process.env);
+      if (why === undefined) {
+        notify.stopping();
+        log.info({ node: self.name }, 'left the cluster; the host reboots, picketd ends');
+      } else log.error({ reason: why }, 'the host is not rebooted; picketd starts again and joins again');
+      await Promise.race([end(), pause(clock, END_MS)]);
+      return why === undefined ? { kind: 'reboots' } : { kind: 'failed', why };
+    },
+    notRebooted: (why) => void node.notRebooted(why),
+    async leave() {
+      notify.stopping();
+      log.info({ node: self.name }, 'leaving the cluster: the services here move away or stop');
+      await node.leaveAtLast((reason) =>
+        log.error({ reason }, 'this node may not leave yet: it does as soon as that is mended'),
+      );
+      await end();
+      log.info({ node: self.name }, 'left the cluster; picketd ends');
+    },
+    async reload() {
+      notify.reloading();
+      // systemd's own `reload` waits for `ready`, and not for long: so don't wait for the services.
+      const result = await node.reload(false);
+      if (result.ok) log.info({ problems: result.problems }, result.message);
+      else log.error({ problems: result.problems }, result.message);
+      notify.ready();
+    },
+  };
+}
+
+/** Regular work: systemd's watchdog, the line in `systemctl status`, the ballast file. */
+function keepHouse({ clock, notify, log }: Host, node: Node, folder: DurableFolder): void {
+  const { watchdogInterval } = notify;
+  const repeat = (every: number, work: () => void): void => {
+    work();
+    clock.after(every, () => repeat(every, work));
+  };
+  if (watchdogInterval !== undefined) repeat(watchdogInterval, () => notify.watchdog());
+  let last = '';
+  repeat(STATUS_MS, () => {
+    const line = statusLine(node);
+    if (line !== last) notify.status(line);
+    last = line;
+  });
+  let complained = false;
+  const layBallast = (): void => {
+    folder.layBallast().catch((error: unknown) => {
+      if (!complained) log.warn({ error }, 'the ballast file could not be laid');
+      complained = true;
+    });
+  };
+  let scantSince: number | undefined;
+  // The next look waits for this one: a disk that hangs would hold up all other files.
+  const lookAtDisk = async (): Promise<void> => {
+    const scant = await scarcity(folder.path);
+    if (scant === undefined && folder.full) layBallast();
+    if (scant === undefined && !folder.full) scantSince = undefined;
+    else scantSince ??= clock.wall();
+    const since = scantSince;
+    node.warn(
+      'disk',
+      since === undefined ? undefined : { ...diskWarning(node.status().node, folder, scant), since },
+    );
+    clock.after(STATUS_MS, () => void lookAtDisk());
+  };
+  void lookAtDisk();
+  repeat(HOUSEKEEPING_MS, layBallast);
+}
+
+/** A unit that is started again after failures is told of until this run has lasted. */
+async function tellRestarts(host: Host, node: Node, name: string, state: string): Promise<void> {
+  const { unit } = await lookAtHost(host, state);
+  if (unit === undefined || unit.restarts < OFTEN) return;
+  const since = unit.since ?? host.clock.wall();
+  node.warn('restarts', { ...restartsText(name, unit.restarts), since });
+  host.clock.after(STEADY_MS, () => node.warn('restarts', undefined));
+}
+
+function diskWarning(name: string, { path, full }: DurableFolder, scant: Scarcity | undefined): Advice {
+  const how = full || scant?.full === true ? 'full' : 'nearly full';
+  const find = { ...largeFiles(scant ?? { mount: path, large: 1 }), on: name };
+  return advise`the disk under ${path} is ${how}: make room on ${name}, or the node is fenced when it has to store something. What takes most of it, often the log of a service, is shown on ${name} by: ${find}`;
+}
+
+function statusLine(node: Node): string {
+  const { state, view, services, node: name, waits } = node.status();
+  const here = services.filter(({ owner, state: its }) => owner === name && its === 'started').length;
+  const members = view === null ? state : `${view.members.length} members, coordinator ${view.coordinator}`;
+  const waiting = waits[0] === undefined ? '' : `; ${waits[0].what}; ends: ${waits[0].ends}`;
+  return `${members}; ${here} of ${services.length} services here${waiting}`;
+}

@@ -1,0 +1,47 @@
+/** The thread behind status.sock: see status-thread.ts. */
+import { readlinkSync } from 'node:fs';
+import { setPriority } from 'node:os';
+import { parentPort, workerData } from 'node:worker_threads';
+import { serveMetrics } from '#src/api/metrics/metrics-server.ts';
+import { remoteControl } from '#src/api/remote-control.ts';
+import { serveControl } from '#src/api/server.ts';
+import { createClock } from '#src/host/clock.ts';
+import * as sockets from '#src/host/control-socket.ts';
+import { createLog, logForm } from '#src/host/log.ts';
+import { channelOf } from '#src/host/thread-channel.ts';
+import type { Begun, StatusTask } from './status-thread.ts';
+
+/** Niceness of this thread alone: where processors are scarce, the heartbeats come first. */
+const NICE = 10;
+
+const port = parentPort;
+if (port === null) throw new Error('status-server.ts is run by status-thread.ts');
+const { socketPath, metrics: address } = workerData as StatusTask;
+
+try {
+  // PID/task/TID: setpriority(2) takes a thread for a process.
+  setPriority(Number(readlinkSync('/proc/thread-self').split('/').at(-1)), NICE);
+} catch {
+  // The thread serves at its usual priority, then.
+}
+
+const control = remoteControl(channelOf(port));
+const clock = createClock();
+const log = createLog({ level: 'warn', ...logForm(process.env) });
+const server = await serveControl({
+  access: 'read',
+  control,
+  socketPath,
+  clock,
+  log,
+  sockets,
+}).catch((error: unknown) => (error instanceof Error ? error.message : String(error)));
+port.postMessage((typeof server === 'string' ? server : undefined) satisfies Begun);
+if (typeof server !== 'string') {
+  const metrics = address && serveMetrics({ control, address, clock, log });
+  port.on('message', (message: unknown) => {
+    if (message !== 'close') return;
+    metrics?.close();
+    void server.close().then(() => port.close());
+  });
+}

@@ -1,0 +1,100 @@
+/**
+ * Serves status.sock from a thread of its own. Everyone on the host may read there: whatever they send, and however
+ * fast, the thread that sends the heartbeats has nothing to do with it but one answer at a time. The thread may die of
+ * it; then another one begins.
+ */
+import { Worker } from 'node:worker_threads';
+import type { MetricsAddress } from '#src/api/metrics/metrics-server.ts';
+import { answerRemote } from '#src/api/remote-control.ts';
+import type { ReadControl } from '#src/api/route.ts';
+import { programFile } from '#src/host/installation.ts';
+import { type Clock, HostError, type Log, pause } from '#src/host/ports.ts';
+import { channelOf } from '#src/host/thread-channel.ts';
+
+export interface StatusThread {
+  /** Takes no more requests and removes the socket file. */
+  close(): Promise<void>;
+}
+
+/** Data that the thread is started with. */
+export interface StatusTask {
+  readonly socketPath: string;
+  /** Where metrics are served, too; undefined: on the socket alone. */
+  readonly metrics?: MetricsAddress | undefined;
+}
+
+/** First message of the thread: why the socket can't be made, or nothing. */
+export type Begun = string | undefined;
+
+interface Running {
+  readonly worker: Worker;
+  /** Resolves with the reason when the thread has ended. */
+  readonly ended: Promise<HostError>;
+  /** See answerRemote. */
+  readonly leave: () => void;
+}
+
+const AGAIN_MS = 1_000;
+const CLOSE_MS = 3_000;
+const HEAP_MB = 64;
+
+/** Returns at once: the node does not wait for it. What keeps the socket from being made is logged, and tried again. */
+export function serveStatus(control: ReadControl, task: StatusTask, clock: Clock, log: Log): StatusThread {
+  const closing = new AbortController();
+  const closed = new Promise<undefined>((resolve) => {
+    closing.signal.addEventListener('abort', () => resolve(undefined));
+  });
+
+  async function serve(): Promise<void> {
+    const running = await begin(control, task, clock);
+    const end = await Promise.race([closed, running.ended]);
+    if (end === undefined) return close(running, clock);
+    throw end;
+  }
+
+  const over = (async () => {
+    while (!closing.signal.aborted) {
+      await serve().catch((error: unknown) => {
+        log.warn({ error }, `${task.socketPath} is not served: trying again`);
+      });
+      await pause(clock, AGAIN_MS, closing.signal);
+    }
+  })();
+  return {
+    close() {
+      closing.abort();
+      return over;
+    },
+  };
+}
+
+async function begin(control: ReadControl, task: StatusTask, clock: Clock): Promise<Running> {
+  const worker = new Worker(programFile('daemon/status-server'), {
+    workerData: task,
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+  });
+  const ended = new Promise<HostError>((resolve) => {
+    let why = 'its thread has ended';
+    worker.on('error', (error) => {
+      why += `: ${String(error)}`;
+    });
+    worker.on('exit', () => resolve(new HostError('ESTATUS', why)));
+  });
+  const first = new Promise<Begun>((resolve) => worker.once('message', resolve));
+  const why = await Promise.race([first, ended]);
+  if (why !== undefined) {
+    // The thread would wait for questions for ever.
+    await worker.terminate();
+    throw typeof why === 'string' ? new HostError('ESTATUS', why) : why;
+  }
+  const leave = answerRemote(control, channelOf(worker), clock);
+  void ended.then(leave);
+  return { worker, ended, leave };
+}
+
+async function close({ worker, ended, leave }: Running, clock: Clock): Promise<void> {
+  leave();
+  worker.postMessage('close');
+  await Promise.race([ended, pause(clock, CLOSE_MS)]);
+  await worker.terminate();
+}

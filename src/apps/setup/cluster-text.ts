@@ -1,0 +1,126 @@
+/** Writes the first cluster.xml of a cluster, from what its administrator has answered. Pure. */
+import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
+import { FOLDER } from './look.ts';
+import type { HostFile } from './place-files.ts';
+
+export interface ClusterAnswers {
+  readonly name: string;
+  /** Names of the networks for heartbeats. */
+  readonly links: readonly string[];
+  readonly nodes: readonly NodeAnswers[];
+  /** Router that both of two nodes reach. */
+  readonly ping: string | undefined;
+  /** A host that is no node and runs picket-witness. */
+  readonly witness: string | undefined;
+  /** Nodes without a fence device are counted as off when their own watchdog must have reset them. */
+  readonly watchdog: boolean;
+}
+
+export interface NodeAnswers {
+  readonly name: string;
+  /** An address for each link. */
+  readonly ips: readonly string[];
+  /** Undefined: nothing can switch this node off. */
+  readonly bmc: BmcAnswers | undefined;
+}
+
+export interface BmcAnswers {
+  readonly agent: string;
+  readonly ip: string;
+  readonly user: string;
+  readonly password: string;
+}
+
+const REMARK = `<!--
+  Made by picket init; the same on every node. picket service add, guest add and node add write into it. To change it by hand,
+  raise config_version, then: picket config push FILE. Every element and attribute: docs/cluster-xml.md
+-->
+`;
+
+/** The text of cluster.xml, which holds no password. */
+export function clusterText({ name, links, nodes, ping, witness, watchdog }: ClusterAnswers): string {
+  const one = (element: string, attributes: XmlText['attributes']): XmlText => ({
+    name: element,
+    ...(attributes && { attributes }),
+  });
+  const heartbeat = {
+    name: 'heartbeat',
+    children: [
+      ...links.map((link) => one('link', { name: link })),
+      ...(ping === undefined ? [] : [one('ping', { address: ping })]),
+    ],
+  };
+  const devices = nodes.flatMap((node) => (node.bmc === undefined ? [] : [fenceDevice(node.name, node.bmc)]));
+  const isBare = nodes.some(({ bmc }) => bmc === undefined);
+  const children: readonly XmlText[] = [
+    heartbeat,
+    ...(witness === undefined ? [] : [one('witness', { address: witness })]),
+    ...(watchdog ? [one('watchdog', { timeout: '10s' })] : []),
+    // Of two nodes, one without quorum would keep its services, which its watchdog must be able to end.
+    ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
+    {
+      name: 'clusternodes',
+      children: nodes.map((node, index) => clusterNode(node, index + 1, links, watchdog)),
+    },
+    ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
+    ...(isBare && !watchdog ? [one('fence_daemon', { allow_none: 'yes' })] : []),
+    one('rm', undefined),
+  ];
+  const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
+  return text.replace('\n', `\n${REMARK}`);
+}
+
+/** Passwords of the nodes' fence devices, each in a file of its own. */
+export function passwordFiles(nodes: readonly NodeAnswers[]): readonly HostFile[] {
+  return nodes.flatMap(({ name, bmc }) =>
+    bmc === undefined ? [] : [{ path: passwordFile(name), text: `${bmc.password}\n`, mode: '600' }],
+  );
+}
+
+export function clusterNode(
+  { name, ips, bmc }: NodeAnswers,
+  id: number,
+  links: readonly string[],
+  watchdog: boolean,
+): XmlText {
+  const addresses = links.map((link, index) => ({ name: 'address', attributes: { link, ip: ips[index] } }));
+  const device = { name: 'device', attributes: { name: deviceName(name) } };
+  const method =
+    bmc !== undefined
+      ? [{ name: 'method', attributes: { name: 'bmc' }, children: [device] }]
+      : watchdog
+        ? [{ name: 'method', attributes: { name: 'self' } }]
+        : [];
+  return {
+    name: 'clusternode',
+    attributes: { name, nodeid: String(id) },
+    children: [...addresses, ...(method.length === 0 ? [] : [{ name: 'fence', children: method }])],
+  };
+}
+
+export function fenceDevice(node: string, bmc: BmcAnswers): XmlText {
+  return { name: 'fencedevice', attributes: deviceAttributes(node, bmc) };
+}
+
+export function deviceAttributes(
+  node: string,
+  { agent, ip, user }: BmcAnswers,
+): Readonly<Record<string, string>> {
+  return {
+    name: deviceName(node),
+    agent,
+    ip,
+    username: user,
+    password_script: `/bin/cat ${passwordFile(node)}`,
+    // The agents of fence-agents ask BMCs by IPMI 1.5 unless told otherwise; the built-in one knows better.
+    ...(/^fence_(ipmilan|idrac|ilo[345]|imm)$/.test(agent) && { lanplus: '1' }),
+  };
+}
+
+function deviceName(node: string): string {
+  return `bmc-${node}`;
+}
+
+function passwordFile(node: string): string {
+  return `${FOLDER}/fence-${deviceName(node)}.passwd`;
+}

@@ -1,0 +1,52 @@
+/** Adds a node to a cluster.xml and takes one out, with its fence device and its places in failover domains. Pure. */
+
+import { elementLines } from '#src/config/import/xml-text.ts';
+import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
+import type { ElementPlace } from '#src/config/xml/places.ts';
+import type { Problem } from './answers.ts';
+import { clusterNode, fenceDevice, type NodeAnswers } from './cluster-text.ts';
+
+/** `links`: names of the cluster's links, in the order of the node's addresses. */
+export function addNode(
+  text: string,
+  node: NodeAnswers,
+  id: number,
+  links: readonly string[],
+): EditedText | Problem {
+  return editCluster(text, (body, places) => {
+    const element = elementLines(clusterNode(node, id, links, false));
+    const edits = [insertion(body, places, 'clusternodes', ['clusternode'], element)];
+    if (node.bmc !== undefined) {
+      const device = elementLines(fenceDevice(node.name, node.bmc));
+      edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], device));
+    }
+    const found = edits.filter((edit) => edit !== undefined);
+    return found.length === edits.length ? found : { problem: 'it has no </cluster>' };
+  });
+}
+
+export function removeNode(text: string, name: string): EditedText | Problem {
+  return editCluster(text, (body, places) => {
+    const named = (place: ElementPlace, wanted: string): boolean =>
+      nameOf(body, place)?.toLowerCase() === wanted.toLowerCase();
+    const node = places.find((place) => place.name === 'clusternode' && named(place, name));
+    if (node === undefined) return { problem: `it has no node ${name}` };
+    const devices = places.filter((place) => place.name === 'device');
+    const isInside = ({ start }: ElementPlace): boolean => start > node.start && start < node.after;
+    const isOwn = (device: ElementPlace): boolean => {
+      const users = devices.filter((user) => nameOf(body, user) === nameOf(body, device));
+      return users.length > 0 && users.every(isInside);
+    };
+    const others = places.filter(
+      (place) =>
+        (place.name === 'fencedevice' && isOwn(place)) ||
+        (place.name === 'failoverdomainnode' && named(place, name)),
+    );
+    return [node, ...others].map((place): Edit => removal(body, place));
+  });
+}
+
+export function nameOf(text: string, { start, inside }: ElementPlace): string | undefined {
+  const [, , name] = /\sname\s*=\s*(["'])(.*?)\1/s.exec(text.slice(start, inside)) ?? [];
+  return name;
+}

@@ -1,0 +1,100 @@
+/** What the page shows of one service or node when it is clicked: `picket why`, where it could run, and what can be done. */
+
+import type { ControlClient } from '#src/api/client.ts';
+import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
+import { clockTime, since } from '#src/apps/cli/times.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import type { AboutView, ChoiceView } from './view/model.ts';
+import { wordsOf } from './view/words.ts';
+
+/** `known`: the last status. Rejects with ControlError when nothing has that name, or picketd does not answer. */
+export async function lookAbout(
+  client: ControlClient,
+  name: string,
+  known: StatusDocument | undefined,
+): Promise<AboutView> {
+  const status = known ?? (await client.status());
+  const service = status.services.find(({ id }) => id === name);
+  const node = status.nodes.find((one) => one.name === name);
+  const [[answer], [places]] = await Promise.all([
+    client.why(name),
+    service === undefined ? [] : client.explain(name).catch(() => []),
+  ]);
+  const about: AboutView = {
+    name,
+    ...(answer === undefined ? { is: '', because: '', next: [], known: [] } : words(answer, status.at)),
+    rules: places?.rules ?? [],
+    places: (places?.nodes ?? []).map(({ node: place, eligible, owner, reasons }) => ({
+      node: owner ? `${place} (owner)` : place,
+      eligible,
+      why: reasons.join(eligible ? ', ' : '; '),
+    })),
+    choices: [
+      ...(service === undefined ? [] : serviceChoices(service, places)),
+      ...(node === undefined ? [] : nodeChoices(node, status)),
+    ],
+  };
+  return mapTexts(about, oneLine);
+}
+
+function words(
+  { is, since: from, because, next, known }: Why,
+  now: number,
+): Pick<AboutView, 'is' | 'because' | 'next' | 'known'> {
+  return {
+    is: from === null ? is : `${is} since ${since(from, now)}`,
+    because: because.join('; '),
+    next: next.map(({ text, steps }) => wordsOf(text, steps)),
+    known: known.map(({ at, text }) => ({ time: clockTime(at, now), text })),
+  };
+}
+
+function choice(label: string, ...args: readonly string[]): ChoiceView {
+  const step = picket(...args);
+  return { label, line: commandLine(step), words: step.command };
+}
+
+/** Only what makes sense as the service is now. */
+function serviceChoices(
+  { id, state, frozen, owner, partial }: ServiceStatus,
+  places: Explanation | undefined,
+): readonly ChoiceView[] {
+  if (frozen) return [choice('Thaw', 'thaw', id)];
+  const others = (places?.nodes ?? []).flatMap(({ node, eligible }) =>
+    eligible && node !== owner ? [node] : [],
+  );
+  if (state !== 'started')
+    return [
+      ...(state === 'migrating' || state === 'stopping' ? [] : [choice('Enable', 'enable', id)]),
+      ...(state === 'disabled' ? [] : [choice('Disable', 'disable', id)]),
+    ];
+  const isGuest = id.startsWith('vm:');
+  return [
+    ...(partial === undefined ? [] : [choice('Repair', 'repair', id)]),
+    ...(isGuest ? others.map((node) => choice(`Migrate to ${node}`, 'migrate', id, node)) : []),
+    ...others.map((node) => choice(`Relocate to ${node}`, 'relocate', id, node)),
+    choice('Restart', 'restart', id),
+    choice('Freeze', 'freeze', id),
+    choice('Disable', 'disable', id),
+  ];
+}
+
+function nodeChoices(
+  { name, standing, standby, reboot, fencing }: NodeStatus,
+  { view }: StatusDocument,
+): readonly ChoiceView[] {
+  const isMember = view?.members.includes(name) === true;
+  return [
+    ...(standby === undefined && reboot === undefined
+      ? isMember
+        ? [choice('Standby', 'standby', name), choice('Reboot', 'reboot', name)]
+        : []
+      : [choice('Online', 'online', name)]),
+    ...(fencing === undefined ? [] : [choice('Test fencing', 'fence', name, '--test')]),
+    choice('Fence and reboot', 'fence', name),
+    choice('Fence, leave off', 'fence', name, '--off'),
+    ...(standing === 'lost' || view === null ? [choice('Confirm down', 'confirm-down', name)] : []),
+  ];
+}

@@ -1,0 +1,100 @@
+/** The browsers that are open: each gets the whole picture when it comes, and again whenever something has changed. */
+import type { ServerResponse } from 'node:http';
+import type { ControlError } from '#src/api/client-error.ts';
+import { clockTime } from '#src/apps/cli/times.ts';
+import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Desk } from './orders/desk.ts';
+import type { EventView, Live, Words } from './view/model.ts';
+import { pageView } from './view/page-view.ts';
+import { wordsOf } from './view/words.ts';
+import type { Seen, Watcher } from './watcher.ts';
+
+export interface Audience {
+  /** Sends to `response` until either side closes, or the time `until` (wall-clock ms) has come. */
+  join(response: ServerResponse, until: Millis): void;
+  /** Sends what is known now, without a new look at picketd. */
+  show(): void;
+  size(): number;
+  /** Ends all streams. */
+  close(): void;
+}
+
+/** Bytes that may wait for a slow browser before it is dropped; it comes back by itself. */
+const BACKLOG_LIMIT = 4 * 1024 * 1024;
+const EVENTS_SHOWN = 100;
+
+export function createAudience(watcher: Watcher, desk: Desk, clock: Clock): Audience {
+  const open = new Map<ServerResponse, Cancel>();
+  let leave: (() => void) | undefined;
+  const show = (): void => {
+    if (open.size === 0) return;
+    // One text for all, however many look.
+    const text = message(watcher.seen, desk);
+    for (const response of open.keys()) {
+      response.write(text);
+      if (response.writableLength > BACKLOG_LIMIT) response.destroy();
+    }
+  };
+  return {
+    join(response, until) {
+      response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+      response.write(message(watcher.seen, desk));
+      open.set(
+        response,
+        clock.after(until - clock.wall(), () => response.end()),
+      );
+      leave ??= watcher.watch(show);
+      response.on('close', () => {
+        open.get(response)?.();
+        open.delete(response);
+        if (open.size > 0) return;
+        leave?.();
+        leave = undefined;
+      });
+    },
+    show,
+    size: () => open.size,
+    close() {
+      for (const response of open.keys()) response.end();
+    },
+  };
+}
+
+function message(seen: Seen, desk: Desk): string {
+  const { status, events, error } = seen;
+  const live: Live = {
+    problem: error === undefined ? null : problemOf(error),
+    view: status === undefined ? null : pageView(status, events),
+    orders: desk.view(events),
+    events: events
+      .slice(-EVENTS_SHOWN)
+      .reverse()
+      .map((event): EventView => {
+        const { sequence, name, message: text, at } = event;
+        return { sequence, time: clockTime(at, events.at(-1)?.at ?? at), name, message: text };
+      }),
+  };
+  return `data: ${JSON.stringify(live)}\n\n`;
+}
+
+/** The events of one failover, with times since the first of them. */
+export function storyOf({ events }: Seen, failover: string): readonly EventView[] {
+  const own = events.filter((event) => event.failover === failover);
+  const begin = own[0]?.at ?? 0;
+  return own.map(({ sequence, at, name, message: text }) => {
+    return { sequence, time: `+${((at - begin) / 1_000).toFixed(3)} s`, name, message: text };
+  });
+}
+
+/** The error's own words, with the commands in them apart. */
+function problemOf({ message: text }: ControlError): Words {
+  const named = [
+    ['systemctl', 'start', 'picket'],
+    ['journalctl', '-u', 'picket'],
+    ['systemctl', 'status', 'picket'],
+  ];
+  return wordsOf(
+    text,
+    named.filter((command) => text.includes(command.join(' '))).map((command) => ({ command })),
+  );
+}

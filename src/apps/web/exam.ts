@@ -1,0 +1,73 @@
+/** `picket doctor` for the page: what is wrong anywhere, and how DRBD is on each node. All nodes work for it, so only a click does it. */
+
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { DoctorNode } from '#src/api/types/doctor.ts';
+import { examine, wellOf } from '#src/apps/cli/doctor/command.ts';
+import { clockTime, since as sinceText } from '#src/apps/cli/times.ts';
+import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import type { Clock, DrbdResource } from '#src/host/ports.ts';
+import type { Cell, ExamView, Table } from './view/model.ts';
+import { commandOf } from './view/words.ts';
+
+/** Rejects with ControlError when picketd does not answer. */
+export function createExam(client: ControlClient, clock: Clock): () => Promise<ExamView> {
+  return once(() => look(client, clock));
+}
+
+/** Does the work once at a time: those who ask meanwhile share what comes of it. */
+export function once<T>(work: () => Promise<T>): () => Promise<T> {
+  let running: Promise<T> | undefined;
+  return () => {
+    running ??= work().finally(() => {
+      running = undefined;
+    });
+    return running;
+  };
+}
+
+async function look(client: ControlClient, clock: Clock): Promise<ExamView> {
+  const now = clock.wall();
+  const { report, looked } = await examine(client, await client.status(), now);
+  const exam: ExamView = {
+    clock: clockTime(now, now),
+    findings: report.findings.map(({ severity, text, since, steps }) => ({
+      tone: severity === 'error' ? 'bad' : 'careful',
+      text,
+      since: since === undefined ? '' : sinceText(since, now),
+      commands: steps.flatMap((step) => [
+        ...(step.on === undefined ? [] : [`on ${step.on}: `]),
+        commandOf(step),
+      ]),
+    })),
+    well: wellOf(report),
+    drbd: looked instanceof ControlError ? { head: [], rows: [] } : drbdTable(looked.nodes),
+  };
+  return mapTexts(exam, oneLine);
+}
+
+function drbdTable(nodes: readonly DoctorNode[]): Table {
+  const rows = nodes.flatMap(({ node, look: found }) =>
+    found?.drbd === undefined || 'problem' in found.drbd ? [] : found.drbd.map((one) => drbdRow(node, one)),
+  );
+  return { head: ['DRBD', 'Node', 'Role', 'Disk', 'Peer'], rows: rows.toSorted(byName) };
+}
+
+function drbdRow(node: string, { name, role, disks, connections }: DrbdResource): readonly Cell[] {
+  const peers = connections.map(({ state, resyncs: [first] = [] }) =>
+    first === undefined
+      ? state
+      : `${first.state}${first.done === undefined ? '' : ` ${Math.floor(first.done)} %`}`,
+  );
+  return [
+    { text: name, tone: 'plain' },
+    { text: node, tone: 'plain' },
+    { text: role, tone: 'plain' },
+    { text: disks.join(', '), tone: disks.every((state) => state === 'UpToDate') ? 'good' : 'bad' },
+    { text: peers.join(', '), tone: peers.every((state) => state === 'Connected') ? 'good' : 'careful' },
+  ];
+}
+
+function byName([a]: readonly Cell[], [b]: readonly Cell[]): number {
+  return (a?.text ?? '').localeCompare(b?.text ?? '', 'en', { numeric: true });
+}

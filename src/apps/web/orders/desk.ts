@@ -1,0 +1,133 @@
+/**
+ * Takes commands from the page, asks first where that belongs to them, and keeps what comes of them: a command goes on, and
+ * its result is shown, whether or not the browser that gave it is still there.
+ */
+
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import { ProblemError, problem } from '#src/api/problem.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { useDataWarning } from '#src/apps/cli/at-stake.ts';
+import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import type { OrderView } from '../view/model.ts';
+import { wordsOf } from '../view/words.ts';
+import { type Question, questionFor } from './questions.ts';
+import { type Order, readOrder } from './read.ts';
+
+export interface Desk {
+  /**
+   * Begins the command and returns undefined, or what has to be answered first. `answer`: the name as typed, or any text for a
+   * question that a click answers. Rejects with ProblemError, and with ControlError when picketd does not answer.
+   */
+  give(words: readonly string[], answer: string | undefined, who: string): Promise<Question | undefined>;
+  /** Commands in progress and those that ended lately, the newest first. `events`: what happened meanwhile. */
+  view(events: readonly ClusterEvent[]): readonly OrderView[];
+}
+
+interface Given extends Omit<OrderView, 'text'> {
+  readonly order: Order;
+  readonly since: Millis;
+  readonly ended: Millis | undefined;
+  readonly result: OrderView['text'];
+}
+
+/** How long the result of a command is shown. */
+const SHOWN: Millis = 5 * 60_000;
+/** More than that at once is no person at work. */
+const MOST_RUNNING = 20;
+
+/** `changed` is called when a command begins and when it ends. */
+export function createDesk(client: ControlClient, clock: Clock, changed: () => void): Desk {
+  let orders: readonly Given[] = [];
+  let last = 0;
+
+  async function carryOut(given: Given, words: readonly string[]): Promise<void> {
+    const outcome = await order(client, given.order, given.who).then(
+      (result) => ({
+        state: isGood(result) ? ('done' as const) : ('failed' as const),
+        result: wordsOf(resultLine(result, subjectOf(given.order), words[1] ?? ''), result.steps),
+      }),
+      (error: unknown) => {
+        if (!(error instanceof ControlError)) throw error;
+        return { state: 'failed' as const, result: [error.message] };
+      },
+    );
+    orders = orders.map((one) => (one.id === given.id ? { ...one, ...outcome, ended: clock.wall() } : one));
+    changed();
+  }
+
+  return {
+    async give(words, answer, who) {
+      const read = readOrder(words);
+      const line = commandLine({ command: words });
+      if (read === undefined) throw new ProblemError(problem(400, `${line}: type that at a terminal`));
+      const question = await ask(client, read, line);
+      if (question !== undefined && (answer === undefined || answer === '')) return question;
+      if (question !== undefined && question.name !== '' && answer?.trim() !== question.name)
+        throw new ProblemError(problem(409, `nothing was done: the node's name is ${question.name}`));
+      if (orders.filter(({ state }) => state === 'running').length >= MOST_RUNNING)
+        throw new ProblemError(problem(503, `${MOST_RUNNING} commands are in progress: wait for one to end`));
+      const begun = { id: ++last, line, who, state: 'running', order: read, since: clock.wall() } as const;
+      const given = { ...begun, ended: undefined, result: [] };
+      orders = [given, ...orders];
+      void carryOut(given, words);
+      changed();
+      return undefined;
+    },
+    view(events) {
+      const now = clock.wall();
+      orders = orders.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
+      return orders.map(({ id, line, who, state, result, order: what, since }) => {
+        const subject = subjectOf(what);
+        const news = events.findLast((event) => event.service === subject || event.node === subject);
+        const text = state === 'running' && news !== undefined && news.at >= since ? [news.message] : result;
+        return { id, line, who, state, text };
+      });
+    },
+  };
+}
+
+async function ask(client: ControlClient, read: Order, line: string): Promise<Question | undefined> {
+  if (read.kind !== 'use-data') return questionFor(read, line, await client.status());
+  const { resource, node } = read;
+  const { code, message, steps = [] } = await client.drbdUseData({ resource, node, who: '', dryRun: true });
+  if (code !== 'SUCCESS') throw new ProblemError({ ...problem(409, message), steps });
+  return { text: useDataWarning(message), name: node };
+}
+
+/** Rejects with ControlError when there is no answer. */
+async function order(client: ControlClient, read: Order, who: string): Promise<CommandResult> {
+  switch (read.kind) {
+    case 'service':
+      return client.service({ ...read.command, who });
+    case 'restrict':
+      return client.restrict({ ...read.command, who });
+    case 'fence':
+      return client.fence({ node: read.node, action: read.action });
+    case 'fence-test':
+      return client.fenceTest({ node: read.node, who });
+    case 'confirm-down':
+      return client.confirmDown({ ...read.command, who });
+    case 'use-data':
+      return client.drbdUseData({ resource: read.resource, node: read.node, who });
+  }
+}
+
+/** Service or node that the command is about. */
+function subjectOf(read: Order): string {
+  switch (read.kind) {
+    case 'service':
+      return read.command.service;
+    case 'restrict':
+      return read.command.node ?? 'cluster';
+    case 'confirm-down':
+      return read.command.node;
+    case 'fence':
+    case 'fence-test':
+    case 'use-data':
+      return read.node;
+  }
+}

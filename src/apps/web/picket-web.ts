@@ -1,0 +1,194 @@
+/**
+ * picket-web: the web page of a node. It talks to picketd's sockets as the command line does, and runs beside it, so that whoever
+ * looks costs no heartbeat.
+ */
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { dirname } from 'node:path';
+import { parseArgs } from 'node:util';
+import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { webPlaces } from '#src/api/web-links.ts';
+import { harmless } from '#src/config/harmless.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createCommands } from '#src/host/commands.ts';
+import * as sockets from '#src/host/control-socket.ts';
+import { createFiles } from '#src/host/files.ts';
+import { commandFile, pageFolder } from '#src/host/installation.ts';
+import { createLog, logForm } from '#src/host/log.ts';
+import { type Address, HostError, type Millis } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
+import { VERSION } from '#src/wire/version.ts';
+import { openAccess } from './access.ts';
+import { openDoor } from './door.ts';
+import { isLoopback, type Place } from './guard.ts';
+import { readPage } from './page-files.ts';
+import type { WebOptions, WebServer } from './server.ts';
+import { openSite, type SiteOptions } from './site.ts';
+import { createWhatIf } from './what-if.ts';
+
+const USAGE = `usage: picket-web [options]
+
+  --socket PATH          picketd's control socket (default $PICKET_SOCKET or ${DEFAULT_SOCKET})
+  --listen ADDRESS:PORT  default 127.0.0.1:7420, or another port where that one is taken; any other address needs TLS
+  --certificate FILE     with all that belongs to it, PEM
+  --key FILE             of the certificate, PEM
+  --while-used           end when no link is good any more
+  --version
+  --help
+
+For a link: picket web
+`;
+
+const DEFAULT_PORT = 7420;
+/** EX_CONFIG of sysexits(3): systemd does not try again until somebody has changed something. */
+const EXIT_CONFIG = 78;
+const LOOK_MS: Millis = 60_000;
+
+interface Settings {
+  readonly socket: string;
+  /** Undefined: on loopback, at the usual port if it is free. */
+  readonly listen: Address | undefined;
+  readonly certificate: string | undefined;
+  readonly key: string | undefined;
+  readonly whileUsed: boolean;
+}
+
+function fail(line: string, code: number): never {
+  process.stderr.write(harmless(`picket-web: ${line}\n`));
+  process.exit(code);
+}
+
+function settings(): Settings {
+  try {
+    const text = { type: 'string' } as const;
+    const flag = { type: 'boolean', default: false } as const;
+    const { values } = parseArgs({
+      options: {
+        socket: text,
+        listen: text,
+        certificate: text,
+        key: text,
+        'while-used': flag,
+        version: flag,
+        help: flag,
+      },
+    });
+    if (values.help || values.version) {
+      process.stdout.write(values.help ? USAGE : `${VERSION}\n`);
+      process.exit(0);
+    }
+    const { socket = process.env['PICKET_SOCKET'] || DEFAULT_SOCKET, certificate, key } = values;
+    if ((certificate === undefined) !== (key === undefined))
+      throw new Error('--certificate and --key belong together');
+    const listen = values.listen === undefined ? undefined : addressOf(values.listen);
+    if (certificate === undefined && listen !== undefined && !isLoopback(listen.host))
+      throw new Error(
+        `whoever listens on the way to ${values.listen} would read all: give --certificate and --key`,
+      );
+    return { socket, listen, certificate, key, whileUsed: values['while-used'] };
+  } catch (error) {
+    return fail(`${(error as Error).message}; see picket-web --help`, 2);
+  }
+}
+
+function addressOf(text: string): Address {
+  const [, host = '', port = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
+  if (host === '' || Number(port) > 65_535) throw new Error(`--listen ${text}: give ADDRESS:PORT`);
+  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
+}
+
+const files = createFiles();
+
+async function readText(path: string): Promise<string> {
+  const data = await files.read(path).catch((error: HostError) => fail(error.message, EXIT_CONFIG));
+  return data === undefined ? fail(`there is no ${path}`, EXIT_CONFIG) : Buffer.from(data).toString('utf8');
+}
+
+/** How the page is reached under TLS: by the names of the certificate, and by the address itself. */
+async function secured(
+  certificate: string,
+  key: string,
+  { host }: Address,
+): Promise<{ readonly place: Place; readonly tls: NonNullable<WebOptions['tls']>; readonly name: string }> {
+  const tls = { cert: await readText(certificate), key: await readText(key) };
+  try {
+    const x509 = new X509Certificate(tls.cert);
+    const [first] = /(?<=DNS:)[\w.-]+/.exec(x509.subjectAltName ?? '') ?? [];
+    const named = (name: string): string | undefined =>
+      isIP(name) === 0 ? x509.checkHost(name) : x509.checkIP(name);
+    const isOurs = (hostname: string): boolean => {
+      const bare = hostname.replace(/^\[(.*)\]$/, '$1');
+      return bare === host || isLoopback(hostname) || named(bare) !== undefined;
+    };
+    return { place: { scheme: 'https', isOurs }, tls, name: first ?? host };
+  } catch (error) {
+    return fail(`${certificate} is no certificate: ${(error as Error).message}`, EXIT_CONFIG);
+  }
+}
+
+/** At the usual port, so that a way through ssh stays right; or at any other where a second program has that. */
+async function serve(options: Omit<SiteOptions, 'address'>, listen: Address | undefined): Promise<WebServer> {
+  if (listen !== undefined) return openSite({ ...options, address: listen });
+  const host = '127.0.0.1';
+  try {
+    return await openSite({ ...options, address: { host, port: DEFAULT_PORT } });
+  } catch (error) {
+    if (!(error instanceof HostError) || error.code !== 'EADDRINUSE') throw error;
+    return await openSite({ ...options, address: { host, port: 0 } });
+  }
+}
+
+async function run({ socket, listen, certificate, key, whileUsed }: Settings): Promise<void> {
+  const [clock, random] = [createClock(), createRandom()];
+  const log = createLog({ level: 'info', ...logForm(process.env) });
+  const places = webPlaces(socket);
+  for (const path of Object.values(places)) await files.makeFolder(dirname(path));
+  const access = await openAccess(places.links, { files, random, clock, log });
+  const commander = createControlClient(socket);
+  const tls =
+    certificate === undefined || key === undefined
+      ? undefined
+      : await secured(certificate, key, listen ?? { host: '127.0.0.1', port: 0 });
+  const server = await serve(
+    {
+      place: tls?.place ?? { scheme: 'http', isOurs: isLoopback },
+      ...(tls && { tls: tls.tls }),
+      page: await readPage(pageFolder(), files),
+      whatIf: createWhatIf({
+        client: commander,
+        commands: createCommands(),
+        program: commandFile('picket'),
+        socket,
+        path: process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin',
+      }),
+      reader: createControlClient(socket.replace(/[^/]*$/, 'status.sock')),
+      commander,
+      access,
+      clock,
+      log,
+    },
+    listen,
+  );
+  const name = tls?.name ?? listen?.host ?? '127.0.0.1';
+  const url = `${tls === undefined ? 'http' : 'https'}://${name.includes(':') ? `[${name}]` : name}:${server.port}`;
+  const port = isLoopback(name) ? server.port : null;
+  await openDoor({ socketPath: places.socket, sockets, access, url, port, revoked: server.dismiss, log });
+  log.info({ url, picketd: socket, pid: process.pid }, 'picket-web is ready');
+
+  const lookAround = async (): Promise<void> => {
+    const isFound = (await files.stat(places.socket).catch(() => undefined)) !== undefined;
+    if (!access.inUse() || !isFound) process.exit(0);
+    clock.after(LOOK_MS, () => void lookAround());
+  };
+  if (whileUsed) clock.after(LOOK_MS, () => void lookAround());
+}
+
+const chosen = settings();
+for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => process.exit(0));
+
+try {
+  await run(chosen);
+} catch (error) {
+  if (error instanceof HostError) fail(error.message, 1);
+  throw error;
+}

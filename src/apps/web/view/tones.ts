@@ -1,0 +1,40 @@
+/** Tables of `picket status` for the page: what the terminal paints in a colour gets a tone. Pure. */
+import type { Cell as Printed } from '#src/apps/cli/columns.ts';
+import type { Paint, Palette } from '#src/apps/cli/terminal.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import type { Cell, Table, Tone } from './model.ts';
+
+/** A function of its own for each colour, by which it is known again. */
+const brush = (): Paint => (text) => text;
+
+export const TONES: Palette = {
+  good: brush(),
+  bad: brush(),
+  careful: brush(),
+  heading: brush(),
+  dim: brush(),
+};
+
+export function cellOf({ text, paint }: Printed): Cell {
+  return { text: oneLine(text), tone: toneOf(paint) };
+}
+
+/** The first row has the titles. */
+export function tableOf([head = [], ...rows]: readonly (readonly Printed[])[]): Table {
+  return { head: head.map(({ text }) => text), rows: rows.map((row) => row.map(cellOf)) };
+}
+
+function toneOf(paint: Paint | undefined): Tone {
+  switch (paint) {
+    case TONES.good:
+      return 'good';
+    case TONES.bad:
+      return 'bad';
+    case TONES.careful:
+      return 'careful';
+    case TONES.dim:
+      return 'dim';
+    default:
+      return 'plain';
+  }
+}

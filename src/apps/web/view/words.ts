@@ -1,0 +1,44 @@
+/** Texts with commands in them, cut so that the page can show each command as something to click. Pure. */
+import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { readOrder } from '../orders/read.ts';
+import type { Command, Words } from './model.ts';
+
+/** Commands that the text does not name follow it. */
+export function wordsOf(text: string, steps: readonly Step[] = []): Words {
+  let parts: Words = [oneLine(text)];
+  const unnamed: Command[] = [];
+  for (const step of steps) {
+    const command = commandOf(step);
+    const cut = parts.flatMap((part) => (typeof part === 'string' ? cutAt(part, command) : [part]));
+    if (cut.length > parts.length) parts = cut;
+    else if (!parts.some((part) => typeof part !== 'string' && part.line === command.line))
+      unnamed.push(command);
+  }
+  return [...parts, ...unnamed].filter((part) => part !== '');
+}
+
+export function commandOf(step: Step): Command {
+  const { on, condition, command } = step;
+  return {
+    line: commandLine(step),
+    words: command,
+    ...(on !== undefined && { on }),
+    ...(condition !== undefined && { condition: conditionText(condition) }),
+    given: readOrder(command) !== undefined,
+  };
+}
+
+/** Puts the command wherever the text has it. `picket enable web` also stands at the beginning of `picket enable web2`. */
+function cutAt(text: string, command: Command): Words {
+  const { line } = command;
+  const parts: (string | Command)[] = [];
+  let begin = 0;
+  for (let at = text.indexOf(line); at >= 0; at = text.indexOf(line, at + line.length)) {
+    const end = at + line.length;
+    if (/^[\w:./-]*\w/.test(text.slice(end))) continue;
+    parts.push(text.slice(begin, at), command);
+    begin = end;
+  }
+  return [...parts, text.slice(begin)];
+}

@@ -1,7 +1,0 @@
-/** All commands that a status document proposes, wherever they stand in it. */
-import type { Step } from '#src/advice/step.ts';
-import type { StatusDocument } from './status.ts';
-
-export function proposedSteps({ waits, services, advice = [] }: StatusDocument): readonly Step[] {
-  return [...waits, ...services, ...advice].flatMap(({ steps = [] }) => steps);
-}

@@ -1,0 +1,86 @@
+/** Everything that a node is created with. */
+import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
+import type { GatherReport } from '#src/api/types/report.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
+import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
+import type {
+  Clock,
+  Commands,
+  Datagrams,
+  Drbd,
+  Files,
+  Kernel,
+  LockManager,
+  Log,
+  Random,
+  Sessions,
+  Watchdogs,
+  Webhooks,
+} from '#src/host/ports.ts';
+import type { DurableState, LedgerStore } from '#src/membership/ledger-store.ts';
+import type { Incarnation } from '#src/membership/types.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
+import type { ClusterKeys } from '#src/wire/keys.ts';
+import type { createSealer } from '#src/wire/seal.ts';
+import type { ConfigurationSource, HostCheck } from './configuration.ts';
+import type { EventLog } from './event-log.ts';
+
+export interface NodeDeps {
+  readonly version: string;
+  readonly self: NodeConfig;
+  readonly incarnation: Incarnation;
+  readonly config: ClusterConfig;
+  readonly keys: ClusterKeys;
+  /** How datagrams are sealed and read; absent: as src/wire does it. */
+  readonly makeSealer?: typeof createSealer;
+  readonly readHeartbeat?: typeof decodeHeartbeat;
+  readonly store: LedgerStore;
+  readonly initial: DurableState;
+  readonly agents: AgentRegistry;
+  readonly catalog: AgentCatalog;
+  /** How the watchdog timer of another node's BMC is read; absent: by IPMI. */
+  readonly readBmcTimer?: ReadBmcTimer;
+  readonly events: EventLog;
+  readonly runFolder: string;
+  /** Folder for data about guests that survives a reboot; absent where nothing is kept. */
+  readonly guestsFolder?: string;
+  /** File for the times when DRBD was in step; absent where nothing of that is stored. */
+  readonly inSyncPath?: string;
+  /** Folder where the firmware identifies this machine (DMI); absent: Linux's own. */
+  readonly dmiFolder?: string;
+  /** DRBD of this host; absent where there can be none. */
+  readonly drbd?: Drbd;
+  readonly ports: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly commands: Commands;
+    readonly datagrams: Datagrams;
+    readonly sessions: Sessions;
+    readonly files: Files;
+    readonly kernel?: Pick<Kernel, 'carrier' | 'mtu'>;
+    readonly webhooks?: Webhooks;
+    /** The kernel's lock manager; absent where nothing needs it. */
+    readonly lockManager?: LockManager;
+    /** Watchdog devices of this host; absent where there are none. */
+    readonly watchdogs?: Watchdogs;
+  };
+  readonly log: Log;
+  /** Ends this daemon and starts it again, after pending answers are sent; absent where that is impossible. */
+  readonly restart?: () => void;
+  /** Leaves the cluster and reboots the host, after pending answers are sent; absent where that is impossible. */
+  readonly reboot?: () => void;
+  /** Source of cluster.xml: the first version and the way to others. `config` is the first as the daemon uses it. */
+  readonly configuration: ConfigurationSource;
+  /** Checks a cluster.xml against this host; absent where that is not done. */
+  readonly checkHost?: HostCheck;
+  /** Looks how this host is, for `picket doctor`; absent where nobody can tell. Never rejects, and never hangs. */
+  readonly lookAtHost?: () => Promise<HostFacts>;
+  /** Gathers this host's part of `picket report`; absent where that can't be done. */
+  readonly gatherReport?: GatherReport;
+  /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */
+  readonly guardUnits?: (units: ManagedUnits) => void;
+  /** Reads the key file again; absent where the keys never change. */
+  readonly rereadKeys?: () => Promise<ClusterKeys | { readonly problem: string }>;
+}

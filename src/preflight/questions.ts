@@ -1,0 +1,66 @@
+/** Collects the questions to ask a host about a cluster.xml. Pure, and returns plain data: it may run in a thread. */
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { DeviceUse, FencePlaces } from '#src/config/fencing/fence-places.ts';
+import type { ClusterConfig, ConfigProblem, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import { createProblems, type Place } from '#src/config/problems.ts';
+import { secretsOf } from '#src/config/secrets/redactor.ts';
+import { secretAttributes } from '#src/config/secrets/secrets.ts';
+import type { XmlElement } from '#src/config/xml/element.ts';
+import { parseXml } from '#src/config/xml/parse.ts';
+import { checkFenceDelay } from '#src/fencing/delay-check.ts';
+import { resourcePlaces } from './places.ts';
+import type { Wanted } from './wanted.ts';
+import { wantedHere } from './wanted-here.ts';
+
+export interface HostQuestions {
+  /** Names the text in the problems. */
+  readonly file: string;
+  readonly cluster: string;
+  /** Name of this host's node in the file; undefined where it is no node: then only fencing is checked. */
+  readonly node: string | undefined;
+  readonly uses: readonly DeviceUse[];
+  readonly wanted: readonly Wanted[];
+  readonly services: readonly ServiceConfig[];
+  /** Places where the file gives resources their addresses, by the resource's id. */
+  readonly addresses: ReadonlyMap<string, Place>;
+  /** Problems that do not depend on the host: reported once, not for each host. */
+  readonly problems: readonly ConfigProblem[];
+  /** Secrets that no message may hold. */
+  readonly secrets: readonly string[];
+}
+
+export interface ReadText {
+  readonly text: string;
+  readonly file: string;
+  readonly config: ClusterConfig;
+  readonly fencePlaces: FencePlaces;
+  /** The text as parsed, where that is at hand. */
+  readonly root?: XmlElement | undefined;
+}
+
+export function questionsOf(
+  { text, file, config, fencePlaces, root }: ReadText,
+  agents: AgentRegistry,
+  node: string | undefined,
+): HostQuestions {
+  const problems = createProblems(file);
+  checkFenceDelay(config, fencePlaces, problems);
+  const { uses } = fencePlaces;
+  const about = { file, cluster: config.name, uses, problems: problems.list };
+  const secrets = secretsOf(text, secretAttributes(agents));
+  const self = config.nodes.find(({ name }) => name === node);
+  const cluster = root ?? parseXml(text, file).root;
+  if (self === undefined || cluster === undefined)
+    return { ...about, secrets, node: undefined, wanted: [], services: [], addresses: new Map() };
+  const placeOf = resourcePlaces(cluster, agents);
+  const resources = config.services.flatMap(startOrder);
+  return {
+    ...about,
+    secrets,
+    node: self.name,
+    services: config.services,
+    wanted: wantedHere({ cluster, config, uses }, agents, self.id),
+    addresses: new Map(resources.map(({ id }) => [id, placeOf(id, 'address', 'ip', 'ipv6addr')])),
+  };
+}

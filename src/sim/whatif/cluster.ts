@@ -1,0 +1,171 @@
+/**
+ * A cluster of somebody's cluster.xml in the simulated world: the daemons are real, and so is all that the file says about
+ * them; resources, fence devices and hosts are played.
+ */
+
+import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Program, Run } from '#src/sim/processes.ts';
+import { SERVICE_PROGRAM } from '#src/sim/services.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
+import type { World } from '#src/sim/world-type.ts';
+import { createPower, fenceAgents, type Power, playedMethods } from './power.ts';
+import { createStandIns, type StandIns } from './stand-ins.ts';
+import { createSurroundings, type Surroundings } from './surroundings.ts';
+import { createUptime, type Uptime } from './uptime.ts';
+import { USUAL_BOOT, USUAL_MIGRATION, type UsualTimes } from './usual-times.ts';
+
+export interface Heard {
+  /** World's time. */
+  readonly at: Millis;
+  readonly by: string;
+  readonly event: ClusterEvent;
+}
+
+export interface PlayedCluster {
+  readonly config: ClusterConfig;
+  readonly world: World;
+  readonly power: Power;
+  readonly surroundings: Surroundings;
+  readonly standIns: StandIns;
+  readonly uptime: Uptime;
+  /** Events of all daemons, in the order of time. */
+  readonly heard: readonly Heard[];
+  /** Services whose starts or stops fail: `start service:web@1`. */
+  readonly failing: Set<string>;
+  /** Whether the service has an address there whose interface has no link: it fails then, unless its `monitor_link` is off. */
+  isCutOff(service: ServiceConfig, node: number): boolean;
+  /** Starts, stops and migrations that are under way. */
+  readonly busy: () => number;
+  /** From now on all takes its usual time. Before that, while the cluster is brought up, it goes fast. */
+  begin(): void;
+  /** What a service does already before its cluster forms: it runs there. */
+  place(service: string, node: number): void;
+}
+
+export interface PlayedTimes extends UsualTimes {
+  readonly boot?: Millis | undefined;
+}
+
+/** The same for the same file: nothing else decides. */
+const SEED = 1;
+const QUICK_BOOT: Millis = 1_000;
+
+export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): PlayedCluster {
+  const config = playable(given);
+  const heard: Heard[] = [];
+  const failing = new Set<string>();
+  let begun = false;
+  let busy = 0;
+  const theWorld = (): World => world;
+  const standIns = createStandIns();
+  const uptime = createUptime(config, theWorld);
+  const surroundings = createSurroundings(config, theWorld);
+  const power = createPower({
+    nodes: config.nodes,
+    host: (id) => world.host(id),
+    reaches: surroundings.reaches,
+  });
+  const programs = (node: number): ReadonlyMap<string, Program> =>
+    new Map<string, Program>([
+      ...fenceAgents(config).map((agent) => [agent, power.program(node)] as const),
+      ...surroundings.programs(node),
+      [SERVICE_PROGRAM, operate(node)],
+    ]);
+
+  function isCutOff(service: ServiceConfig, node: number): boolean {
+    return startOrder(service).some(
+      ({ type, attributes }) =>
+        type === 'ip' &&
+        isOn(attributes['monitor_link'], true) &&
+        !surroundings.reaches(node, (attributes['address'] ?? '').replace(/\/.*/, '')),
+    );
+  }
+
+  /** Starts, stops and migrations take the time of real ones, and fail where they are to. */
+  function operate(node: number): Program {
+    return (run) => {
+      const [op = '', service = '', resource = ''] = run.command.args;
+      const type = resource.slice(0, resource.indexOf(':'));
+      const real = world.services.program(node);
+      const tapped: Run = {
+        ...run,
+        exit(code, stdout, stderr) {
+          uptime.look(service);
+          run.exit(code, stdout, stderr);
+        },
+      };
+      const takes = begun ? TAKES[op]?.(times, service, type) : undefined;
+      if (takes === undefined) return real(tapped);
+      busy += 1;
+      const over = (): void => {
+        busy -= 1;
+      };
+      run.onKill(over);
+      run.after(takes, () => {
+        over();
+        const found = config.services.find(({ id }) => id === service);
+        if (failing.has(`${op} ${service}@${node}`)) run.exit(1, '', `the ${op} fails, as was asked for`);
+        else if (op === 'start' && type === 'ip' && found !== undefined && isCutOff(found, node))
+          run.exit(1, '', 'the interface of its address has no link');
+        else real(tapped);
+      });
+    };
+  }
+
+  const world = createWorldFrom(config, SEED, programs, {
+    agents: standIns.registry,
+    bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
+    activeChanged: (service) => uptime.look(service),
+    heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
+    judged: false,
+  });
+  for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
+
+  return {
+    busy: () => busy,
+    config,
+    world,
+    power,
+    surroundings,
+    standIns,
+    uptime,
+    heard,
+    failing,
+    isCutOff,
+    begin() {
+      begun = true;
+    },
+    place(service, node) {
+      const found = config.services.find(({ id }) => id === service);
+      for (const { type, name } of found === undefined ? [] : startOrder(found))
+        world.services.program(node)(atOnce(['start', service, `${type}:${name}`, '{}']));
+    },
+  };
+}
+
+/** Time of each operation that takes a time; a look at a resource takes none. */
+const TAKES: Readonly<Record<string, (times: PlayedTimes, service: string, type: string) => Millis>> = {
+  start: (times, service, type) => times.start(service, type),
+  stop: (times, _, type) => times.stop(type),
+  migrate: () => USUAL_MIGRATION,
+};
+
+/** A program that does its work now. */
+function atOnce(args: readonly string[]): Run {
+  return {
+    command: { file: SERVICE_PROGRAM, args, env: {}, timeout: 0 },
+    after: (_delay, fn) => fn(),
+    exit() {},
+    onKill() {},
+  };
+}
+
+/** The file without what would reach out of the simulated world, or hold a password. */
+function playable({ notify: _, ...config }: ClusterConfig): ClusterConfig {
+  const nodes = config.nodes.map(({ unfence: __, ...node }) => ({ ...node, fence: playedMethods(node) }));
+  return { ...config, nodes };
+}

@@ -1,0 +1,136 @@
+/** Makes events real in a cluster that is played. */
+import type { CommandResult } from '#src/api/types/commands.ts';
+import { RESTART_MS, type SimHost } from '#src/sim/host.ts';
+import type { PlayedCluster } from './cluster.ts';
+import type { Happening } from './event.ts';
+import { speaker } from './today.ts';
+
+/** Longer than anything that is played. */
+const FOR_EVER = 1e9;
+
+/** `answered` is called with the answer to an operator's command. */
+export function happen(
+  cluster: PlayedCluster,
+  what: Happening,
+  answered: (result: CommandResult) => void,
+): void {
+  const { world, power, surroundings, uptime, config } = cluster;
+  const host = (): SimHost => world.host('node' in what ? (what.node ?? 0) : 0);
+  switch (what.kind) {
+    case 'power-off':
+    case 'unplug':
+      power.off(host(), what.kind === 'unplug' ? 'unplugged' : 'switched');
+      break;
+    case 'power-on':
+      power.on(host());
+      break;
+    case 'crash':
+      power.crash(host());
+      break;
+    case 'hang':
+      host().pause(FOR_EVER);
+      uptime.lookAtAll();
+      break;
+    case 'wake':
+      host().wake();
+      uptime.lookAtAll();
+      break;
+    case 'daemon-dies':
+      host().killDaemon(RESTART_MS);
+      break;
+    case 'daemon-ends':
+      host().killDaemon();
+      break;
+    case 'daemon-starts':
+      host().startDaemon();
+      break;
+    case 'leave':
+      void host().leaveAtLast();
+      break;
+    case 'cut':
+    case 'mend':
+      for (const link of what.link === undefined ? config.heartbeat.links.keys() : [what.link])
+        surroundings.setLink(link, what.node, what.kind === 'mend');
+      failCutOff(cluster);
+      break;
+    case 'device-fails':
+    case 'device-works':
+      power.setDevice(what.device, what.kind === 'device-works');
+      break;
+    case 'fence-fails':
+    case 'fence-works':
+      power.setFence(what.node, what.kind === 'fence-works');
+      break;
+    case 'ping-silent':
+    case 'ping-answers':
+      surroundings.setTarget(what.address, what.kind === 'ping-answers');
+      break;
+    case 'witness-silent':
+    case 'witness-answers':
+      world.witness.setUp(what.kind === 'witness-answers');
+      break;
+    case 'check-fails':
+    case 'check-passes':
+      surroundings.setCheck(what.check, what.node, what.kind === 'check-passes');
+      break;
+    case 'service-fails':
+    case 'no-start':
+    case 'no-stop':
+    case 'starts-again':
+      trouble(cluster, what);
+      break;
+    default:
+      order(cluster, what, answered);
+  }
+}
+
+/** Services whose addresses can't be reached any more fail where they run. */
+function failCutOff({ config, world, standIns, isCutOff }: PlayedCluster): void {
+  for (const service of config.services) {
+    for (const host of world.hosts) {
+      if (!world.where(service.id).includes(host.id) || !isCutOff(service, host.id)) continue;
+      world.services.crash(service.id, host.id);
+      standIns.died(service.id, host.name);
+    }
+  }
+}
+
+function trouble(
+  { config, world, standIns, failing }: PlayedCluster,
+  what: Extract<Happening, { readonly kind: 'service-fails' | 'no-start' | 'no-stop' | 'starts-again' }>,
+): void {
+  const node = 'node' in what ? what.node : undefined;
+  const services = config.services.filter(({ id, instanceOf }) => [id, instanceOf].includes(what.service));
+  for (const { id } of services) {
+    for (const host of world.hosts) {
+      if (node !== undefined && host.id !== node) continue;
+      if (what.kind === 'starts-again') failing.delete(`start ${id}@${host.id}`);
+      if (what.kind === 'no-start') failing.add(`start ${id}@${host.id}`);
+      if (what.kind === 'no-stop') failing.add(`stop ${id}@${host.id}`);
+      const dies = what.kind === 'service-fails' || what.kind === 'no-start';
+      if (!dies || !world.where(id).includes(host.id)) continue;
+      world.services.crash(id, host.id);
+      standIns.died(id, host.name);
+    }
+  }
+}
+
+function order(
+  cluster: PlayedCluster,
+  what: Extract<Happening, { readonly kind: 'command' | 'standby' | 'online' | 'reboot' | 'fence' }>,
+  answered: (result: CommandResult) => void,
+): void {
+  const daemon = speaker(cluster);
+  const name = (id: number): string => cluster.world.host(id).name;
+  if (daemon === undefined) {
+    answered({ code: 'FAIL', message: 'no node has a daemon that could take the command', owner: null });
+    return;
+  }
+  const answer = (): Promise<CommandResult> => {
+    if (what.kind === 'fence') return daemon.fence({ node: name(what.node), action: 'configured' });
+    if (what.kind !== 'command') return daemon.restrict({ verb: what.kind, node: name(what.node) });
+    const { verb, service, node } = what;
+    return daemon.service({ verb, service, ...(node !== undefined && { node: name(node) }) });
+  };
+  void answer().then(answered);
+}

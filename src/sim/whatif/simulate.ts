@@ -1,0 +1,159 @@
+/**
+ * Plays events on a cluster.xml, and tells what comes of them: the daemons' own code decides, in virtual time. Nothing outside of
+ * this process is touched. The same file, state and events give the same result.
+ */
+import type { Why } from '#src/api/types/status.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { createPlayedCluster, type PlayedCluster } from './cluster.ts';
+import type { PlannedEvent } from './event.ts';
+import { happen } from './happen.ts';
+import type { NodeOutcome, ServiceOutcome, Simulated, StoryLine, Todo } from './result.ts';
+import { isNews, storyOf } from './story.ts';
+import { awaited, bringUp, speaker, type Today } from './today.ts';
+import { type StartTimes, usualTimes } from './usual-times.ts';
+
+export interface Play {
+  readonly config: ClusterConfig;
+  /** Status of the real cluster; undefined: all nodes start. */
+  readonly today: Today | undefined;
+  readonly events: readonly PlannedEvent[];
+  readonly startTimes?: StartTimes;
+  readonly bootTime?: Millis | undefined;
+}
+
+const LOOK_MS: Millis = 1_000;
+/** States of services that only an operator ends. */
+const GIVEN_UP: ReadonlySet<string> = new Set(['failed', 'error']);
+/** Standings of nodes for which nothing waits. */
+const RESTING: ReadonlySet<string> = new Set(['member', 'fenced', 'left']);
+/** The cluster has settled when nothing moved for that long, and for the longest wait of its file. */
+const CALM_MS: Millis = 60_000;
+/** Longest time after the last event: what goes on for ever is told as that. */
+const LONGEST_MS: Millis = 900_000;
+
+export async function simulate({ config, today, events, startTimes, bootTime }: Play): Promise<Simulated> {
+  const times = usualTimes(config.services, startTimes ?? new Map());
+  const cluster = createPlayedCluster(config, { ...times, boot: bootTime });
+  const { world, uptime } = cluster;
+  try {
+    const notes = await bringUp(cluster, today);
+    cluster.begin();
+    const began = world.now;
+    const beginning: Beginning = {
+      at: began,
+      placed: new Map(config.services.map(({ id }) => [id, uptime.where(id)])),
+      losses: new Map(world.hosts.map(({ id, losses }) => [id, losses])),
+    };
+    const asked: StoryLine[] = [];
+    for (const { at, text, what } of events) {
+      await world.run(Math.max(0, began + at - world.now));
+      asked.push({ at, name: 'event', text });
+      happen(cluster, what, ({ message, code }) => {
+        const words = message === '' ? code : message;
+        asked.push({ at: Math.round(world.now - began), name: 'answer', text: `${text}: ${words}` });
+      });
+    }
+    await untilCalm(cluster, world.now);
+    const story = [...asked, ...storyOf(cluster.heard, began)].toSorted((a, b) => a.at - b.at);
+    const length = Math.round(world.now - began);
+    const end = await outcome(cluster, beginning);
+    const told = events.map(({ at, text }) => ({ at, text }));
+    return { cluster: config.name, asToday: today !== undefined, notes, events: told, story, ...end, length };
+  } finally {
+    world.end();
+  }
+}
+
+/** State of the cluster after a start of all nodes. */
+export async function startedCluster({ config, startTimes }: Omit<Play, 'events'>): Promise<Today> {
+  const cluster = createPlayedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
+  try {
+    await bringUp(cluster, undefined);
+    return speaker(cluster)?.status() ?? { nodes: [], services: [] };
+  } finally {
+    cluster.world.end();
+  }
+}
+
+async function untilCalm(cluster: PlayedCluster, since: Millis): Promise<void> {
+  const { world, heard, config } = cluster;
+  const { heartbeat, quorum, services } = config;
+  const waits = [heartbeat.deadtime, heartbeat.restartHold, quorum.noQuorumGrace];
+  const failbacks = services.map(({ failbackDelay, autoFailback }) =>
+    autoFailback === 'off' ? 0 : failbackDelay,
+  );
+  const calm = CALM_MS + Math.max(...waits, ...failbacks);
+  let looked = heard.length;
+  let moved = since;
+  while (world.now - moved < calm && world.now - since < LONGEST_MS) {
+    await world.run(LOOK_MS);
+    for (; looked < heard.length; looked += 1) {
+      const one = heard[looked];
+      if (one !== undefined && isNews(one)) moved = one.at;
+    }
+    const boots = world.hosts.some(({ powered, answers, paused }) => powered && !answers && !paused);
+    if (boots || cluster.busy() > 0) moved = world.now;
+  }
+}
+
+interface Beginning {
+  /** Time of the world. */
+  readonly at: Millis;
+  /** Node of each service. */
+  readonly placed: ReadonlyMap<string, number | undefined>;
+  /** How often each host had lost its power. */
+  readonly losses: ReadonlyMap<number, number>;
+}
+
+async function outcome(
+  cluster: PlayedCluster,
+  { at: began, placed, losses }: Beginning,
+): Promise<Pick<Simulated, 'services' | 'nodes' | 'todo'>> {
+  const { world, uptime, config } = cluster;
+  const { now } = world;
+  const nameOf = (id: number | undefined): string | null => (id === undefined ? null : world.host(id).name);
+  const status = speaker(cluster)?.status();
+  const todo = new Map<string, Todo>();
+  const ask = async (name: string): Promise<readonly string[]> => {
+    const found = await whyOf(cluster, name);
+    for (const one of found?.next ?? []) todo.set(one.text, one);
+    return found?.because ?? ['no node can tell'];
+  };
+  const nodes: NodeOutcome[] = [];
+  for (const { id, name, powered } of world.hosts) {
+    const standing = status?.nodes.find((node) => node.id === id)?.standing ?? 'unknown';
+    const why = RESTING.has(standing) ? [] : await ask(name);
+    nodes.push({ name, standing, on: powered, why });
+  }
+  const services: ServiceOutcome[] = [];
+  for (const { id, only } of config.services) {
+    const [first, last] = [placed.get(id), uptime.where(id)];
+    const withNode = only !== undefined && world.host(only).losses !== losses.get(only);
+    const state = status?.services.find((service) => service.id === id)?.state ?? 'unknown';
+    const isGone = last === undefined || GIVEN_UP.has(state);
+    const lost = first !== undefined && isGone && !withNode;
+    const down = Math.round(
+      uptime.downtimes(id, began).reduce((sum, { from, to = now }) => sum + to - from, 0),
+    );
+    services.push({
+      id,
+      before: nameOf(first),
+      after: nameOf(last),
+      lost,
+      withNode,
+      state,
+      down: first === undefined || withNode ? 0 : down,
+      twice: uptime.twice.has(id),
+      why: lost ? await ask(id) : [],
+    });
+  }
+  return { services, nodes, todo: [...todo.values()] };
+}
+
+async function whyOf(cluster: PlayedCluster, name: string): Promise<Why | undefined> {
+  const daemon = speaker(cluster);
+  if (daemon === undefined) return undefined;
+  const result = await awaited(cluster, daemon.why(name));
+  return result?.answers.find((answer) => answer.name === name);
+}

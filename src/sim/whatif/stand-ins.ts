@@ -1,0 +1,84 @@
+/**
+ * Stand-ins for the agents of a real cluster: they have the deadlines and intervals of the real ones, and what they start is an
+ * object of the simulated world.
+ */
+import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
+import { agents } from '#src/agents/registry.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { guestAgent } from '#src/sim/guest-agent.ts';
+import { change, simAgent } from '#src/sim/services.ts';
+
+export interface StandIns {
+  readonly registry: AgentRegistry;
+  /** A service has died there: agents that watch their resources notice at once. */
+  died(service: string, node: string): void;
+}
+
+interface Watcher {
+  readonly operation: Operation;
+  readonly changed: () => void;
+}
+
+/** Time until a watching agent has heard of a death. */
+const NOTICE_MS: Millis = 100;
+
+export function createStandIns(): StandIns {
+  const watchers = new Set<Watcher>();
+  const made = new Map<string, Agent>();
+
+  function watch(operation: Operation, changed: () => void): () => void {
+    const watcher = { operation, changed };
+    watchers.add(watcher);
+    return () => watchers.delete(watcher);
+  }
+
+  function find(type: string): Agent | undefined {
+    const real = agents.find(type);
+    if (real === undefined) return undefined;
+    const known = made.get(real.type) ?? standIn(real, watch);
+    made.set(real.type, known);
+    return known;
+  }
+
+  return {
+    registry: { types: agents.types, find },
+    died(service, node) {
+      for (const { operation, changed } of watchers)
+        if (operation.service === service && operation.nodeName === node)
+          operation.ports.clock.after(NOTICE_MS, changed);
+    },
+  };
+}
+
+function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
+  const { type, aliases, summary, attributes, openAttributes, timing } = real;
+  const migration = real.migration && guestAgent.migration;
+  return {
+    type,
+    aliases,
+    summary,
+    attributes,
+    openAttributes,
+    timing,
+    start: (operation) => simAgent.start(named(operation)),
+    stop: (operation) => simAgent.stop(named(operation)),
+    monitor: (operation, depth) => simAgent.monitor(named(operation), depth),
+    ...(real.watch && { watch }),
+    ...(real.share && { share: (operation: Operation) => change(named(operation), 'start') }),
+    ...(real.lend && { lend: async () => ({ ok: true }) as const }),
+    ...(migration && {
+      migration: {
+        prepare: (operation) => migration.prepare(named(operation)),
+        migrate: (operation, target, progress) => migration.migrate(named(operation), target, progress),
+        control: (operation, action) => migration.control(named(operation), action),
+        timeout: real.migration?.timeout ?? migration.timeout,
+      },
+    }),
+  };
+}
+
+/** Resources of one service may share a name, if their types differ. Their attributes may hold passwords, and are not needed. */
+function named(operation: Operation): Operation {
+  const { type, name } = operation.resource;
+  return { ...operation, resource: { type, name: `${type}:${name}`, attributes: {} } };
+}

@@ -1,0 +1,58 @@
+/** How long things take where nothing is known but their type: assumptions, which `--start-time` and `--boot-time` replace. */
+import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+/** Time of a start by type of resource; that of a stop is half of it. */
+const STARTS: Readonly<Record<string, Millis>> = {
+  ip: 1_000,
+  fs: 1_000,
+  btrfs: 1_000,
+  'bind-mount': 500,
+  netfs: 1_000,
+  lvm: 1_000,
+  clvm: 1_000,
+  drbd: 1_000,
+  clusterfs: 3_000,
+  gfs2: 3_000,
+  nfsserver: 3_000,
+  nfsexport: 500,
+  nfsclient: 500,
+  process: 1_000,
+  systemd: 2_000,
+  vm: 2_000,
+  mysql: 10_000,
+  'postgres-8': 10_000,
+  openldap: 5_000,
+  oracledb: 60_000,
+  orainstance: 60_000,
+  oralistener: 5_000,
+  SAPInstance: 60_000,
+  SAPDatabase: 60_000,
+};
+const OTHER_START: Millis = 3_000;
+
+/** From power on to the start of picketd: servers test their memory first. */
+export const USUAL_BOOT: Millis = 180_000;
+/** Of a live migration. */
+export const USUAL_MIGRATION: Millis = 15_000;
+
+/** Times that the user gave, by id of the service. */
+export type StartTimes = ReadonlyMap<string, Millis>;
+
+export interface UsualTimes {
+  start(service: string, type: string): Millis;
+  stop(type: string): Millis;
+}
+
+export function usualTimes(services: readonly ServiceConfig[], given: StartTimes): UsualTimes {
+  const parts = new Map(services.map((service) => [service.id, startOrder(service).length]));
+  const usual = (type: string): Millis => STARTS[type] ?? OTHER_START;
+  return {
+    start(service, type) {
+      const whole = given.get(service);
+      return whole === undefined ? usual(type) : whole / (parts.get(service) ?? 1);
+    },
+    stop: (type) => usual(type) / 2,
+  };
+}

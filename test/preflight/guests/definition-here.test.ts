@@ -1,0 +1,45 @@
+/** A definition of another host, which has no passwords, is put in the place of this host's own. */
+import { expect, test } from 'vitest';
+import { defineHere, libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { virshPorts } from '#test/libvirt/ports.ts';
+
+const domain = (memory: number, ...graphics: readonly string[]): string =>
+  `<domain type='kvm'>\n  <memory>${memory}</memory>\n    ${graphics.join('\n    ')}\n</domain>\n`;
+
+/** What libvirt is given, when it answers a question for secrets like that. */
+async function defined(own: { code: number; stdout: string; stderr: string }, text: string): Promise<string> {
+  let given = '';
+  const run = async ({ args, input }: { readonly args: readonly string[]; readonly input?: string }) => {
+    if (args.includes('--security-info')) return { kind: 'exited', ...own } as never;
+    given = input ?? '';
+    return { kind: 'exited', code: 0, stdout: '', stderr: '' } as never;
+  };
+  return (
+    (await defineHere(
+      await libvirtOf({ ...virshPorts(run), files: { read: async () => undefined } }, {}),
+      'web',
+      text,
+    )) ?? given
+  );
+}
+
+test('the consoles keep the passwords that they have here', async () => {
+  const secret = " passwd='a&gt;b' passwdValidTo='2030-01-01T00:00:00'";
+  const own = domain(1, `<graphics type='vnc' port='-1'${secret}>`, `<graphics type='spice' port='1'/>`);
+  const text = domain(2, `<graphics type='spice'/>`, `<graphics type='vnc' port='-1'>`);
+  expect(await defined({ code: 0, stdout: own, stderr: '' }, text)).toBe(
+    domain(2, `<graphics type='spice'/>`, `<graphics type='vnc' port='-1'${secret}>`),
+  );
+  const closed = domain(2, `<graphics type='vnc'/>`);
+  expect(await defined({ code: 0, stdout: own, stderr: '' }, closed)).toBe(
+    domain(2, `<graphics type='vnc'${secret}/>`),
+  );
+});
+
+test('a host without the guest takes it as it is; one that does not answer keeps its own', async () => {
+  const text = domain(2, `<graphics type='vnc'/>`);
+  const unknown = { code: 1, stdout: '', stderr: "error: failed to get domain 'web'\n" };
+  expect(await defined(unknown, text)).toBe(text);
+  const silent = { code: 1, stdout: '', stderr: 'error: failed to connect to the hypervisor\n' };
+  expect(await defined(silent, text)).toBe('libvirt does not answer: failed to connect to the hypervisor');
+});

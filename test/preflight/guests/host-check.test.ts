@@ -1,0 +1,64 @@
+/** What of a host endangers its guests: a hook that is missing, asleep or of another version, and libvirt-guests. */
+import { expect, test } from 'vitest';
+import { checkHost, HOOK_VERSION } from '#src/preflight/guests/host-check.ts';
+
+async function findings(
+  hooks: Readonly<Record<string, string>>,
+  { mode = 0o755, guests = 'disabled', postcopy = [] as readonly string[] } = {},
+): Promise<string> {
+  const read = async (path: string): Promise<Uint8Array | undefined> => {
+    const text = hooks[path.replace('/etc/libvirt/hooks/', '')];
+    return text === undefined ? undefined : Buffer.from(text);
+  };
+  const stat = async () => ({ kind: 'file', size: 1, mode }) as never;
+  const run = async () => ({ kind: 'exited', code: 0, stdout: `${guests}\n`, stderr: '' }) as never;
+  const found = await checkHost({ files: { read, stat }, commands: { run } }, postcopy);
+  return found.map(({ text }) => text).join('\n');
+}
+
+const CURRENT = `#!/bin/sh\nversion=${HOOK_VERSION}\n`;
+
+test.each([
+  [{ 'qemu.d/picket': CURRENT }, /^$/],
+  [{ qemu: 'exec /opt/picket/packaging/libvirt/picket "$@"' }, /^$/],
+  [{}, /^libvirt's hook of Picket is not installed/],
+  [{ qemu: '#!/bin/sh\n' }, /^libvirt's hook of Picket is not installed/],
+  [{ 'qemu.d/picket': '#!/bin/sh\n' }, /is older than picketd/],
+  [{ 'qemu.d/picket': 'version=99\n' }, /is newer than picketd/],
+])('%j', async (hooks, words) => {
+  expect(await findings(hooks as Readonly<Record<string, string>>)).toMatch(words);
+});
+
+test('a hook that nobody may execute, and a libvirt-guests that starts guests', async () => {
+  expect(await findings({ 'qemu.d/picket': CURRENT }, { mode: 0o644 })).toMatch(/may not be executed/);
+  expect(await findings({ 'qemu.d/picket': CURRENT }, { guests: 'enabled' })).toMatch(
+    /^libvirt-guests is enabled/,
+  );
+});
+
+test('a Xen host has a hook and a service of its own', async () => {
+  const xen = { '/proc/xen/capabilities': 'control_d\n' };
+  expect(await findings({ ...xen, 'libxl.d/picket': CURRENT })).toBe('');
+  expect(await findings({ ...xen, 'qemu.d/picket': CURRENT })).toMatch(/is not installed/);
+  expect(await findings({ ...xen, 'libxl.d/picket': CURRENT }, { guests: 'enabled' })).toMatch(
+    /^libvirt-guests is enabled.*\nxendomains is enabled/,
+  );
+});
+
+const SYSCTL = '/proc/sys/vm/unprivileged_userfaultfd';
+const WARNING = /^vm\.unprivileged_userfaultfd is 0: .* \(web0, web1\)$/;
+
+test.each<[string, Readonly<Record<string, string>>, readonly string[], RegExp]>([
+  ['is warned of', { [SYSCTL]: '0\n' }, ['web0', 'web1'], WARNING],
+  ['is nothing to a host without such guests', { [SYSCTL]: '0\n' }, [], /^$/],
+  ['is not warned of where it is allowed', { [SYSCTL]: '1\n' }, ['web0'], /^$/],
+  ['nor where the kernel has no such switch', {}, ['web0'], /^$/],
+  [
+    'nor where libvirt hands the device over',
+    { [SYSCTL]: '0\n', '/etc/libvirt/qemu.conf': '#cgroup_device_acl = ["/dev/userfaultfd"]\n' },
+    ['web0'],
+    /^$/,
+  ],
+])('a kernel that forbids post-copy %s', async (_, files, postcopy, words) => {
+  expect(await findings({ 'qemu.d/picket': CURRENT, ...files }, { postcopy })).toMatch(words);
+});

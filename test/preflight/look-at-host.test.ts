@@ -1,0 +1,56 @@
+/** What a host tells of itself for `picket doctor`, from the output of its own programs. */
+import { expect, test } from 'vitest';
+import type { CommandOutcome } from '#src/host/ports.ts';
+import { lookAtHost } from '#src/preflight/look-at-host.ts';
+
+const exited = (stdout: string, code = 0): CommandOutcome => ({ kind: 'exited', code, stdout, stderr: '' });
+const UNIT =
+  'LoadState=loaded\nActiveState=active\nUnitFileState=disabled\nNRestarts=2\nStateChangeTimestampMonotonic=40000000\n';
+/** The units of those who keep clocks, one paragraph each: only the last one runs. */
+const KEEPERS = ['chrony', 'chronyd', 'ntpsec', 'ntp', 'ntpd', 'systemd-timesyncd']
+  .map((name, index) => `Id=${name}.service\nActiveState=${index === 5 ? 'active' : 'inactive'}\n`)
+  .join('\n');
+
+/** `answers`: by the beginning of the command line. */
+function look(answers: Readonly<Record<string, CommandOutcome>>) {
+  const run = ({ file, args }: { readonly file: string; readonly args: readonly string[] }) => {
+    const line = [file, ...args].join(' ');
+    const found = Object.entries(answers).find(([begin]) => line.startsWith(begin))?.[1];
+    return Promise.resolve(found ?? ({ kind: 'not-started', reason: 'no such program' } as const));
+  };
+  const files = {
+    read: () => Promise.resolve(new TextEncoder().encode('100.00 50.00\n')),
+    stat: () => Promise.resolve(undefined),
+  };
+  return lookAtHost({ clock: { wall: () => 1_000_000 }, commands: { run }, files }, '/var/lib/picket');
+}
+
+test('picketd, the clock and the disk', async () => {
+  const found = await look({
+    'systemctl show --property=LoadState': exited(UNIT),
+    'systemctl show --property=Id': exited(KEEPERS),
+    'timedatectl show': exited('NTP=yes\nCanNTP=yes\nNTPSynchronized=no\n'),
+    findmnt: exited('1048576 2097152 ro,relatime /var\n'),
+  });
+  expect(found).toEqual({
+    // 100 s after the boot, it is 60 s in that state.
+    unit: { state: 'active', atBoot: false, restarts: 2, since: 940_000 },
+    clock: {
+      synchronised: false,
+      by: 'systemd-timesyncd.service',
+      mend: ['systemctl', 'restart', 'systemd-timesyncd'],
+    },
+    disk: { path: '/var/lib/picket', mount: '/var', readOnly: true, free: 1_048_576, size: 2_097_152 },
+    silent: [],
+  });
+});
+
+test('a host without systemd tells less, and what hangs is named', async () => {
+  const late = { kind: 'timed-out', stdout: '', stderr: '' } as const;
+  expect(await look({ systemctl: exited('', 1) })).toEqual({ silent: [] });
+  expect((await look({ systemctl: late, timedatectl: late, findmnt: late })).silent).toEqual([
+    'systemd did not answer within 3 s',
+    'the time service (timedatectl) did not answer within 3 s',
+    'the disk under /var/lib/picket did not answer within 3 s',
+  ]);
+});

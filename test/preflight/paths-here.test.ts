@@ -1,0 +1,59 @@
+/** What a real shell finds out about paths. */
+import { execFileSync } from 'node:child_process';
+import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { createCommands } from '#src/host/commands.ts';
+import { lookAtPaths } from '#src/preflight/paths-here.ts';
+import { tempFolder } from '#test/api/serve.ts';
+
+test('each path is told for what it is, whatever its name', async () => {
+  const folder = await tempFolder();
+  const at = (name: string): string => join(folder, name);
+  await mkdir(at('a folder'));
+  for (const name of ['$(reboot)', "it's", 'plain']) await writeFile(at(name), '');
+  await chmod(at('$(reboot)'), 0o755);
+  execFileSync('mkfifo', [at('pipe')]);
+  await symlink(at('gone'), at('to-gone'));
+  const paths = [
+    'a folder',
+    '$(reboot)',
+    "it's",
+    'plain',
+    'pipe',
+    'to-gone',
+    'gone',
+    'gone/deeper',
+    'sleep',
+    '-n',
+  ];
+  const seen = await lookAtPaths({ commands: createCommands() }, [
+    ...paths.map(at),
+    'sleep',
+    'slep',
+    'cd',
+    '-n',
+  ]);
+  const elsewhere = expect.stringMatching(/^\/.*bin\/sleep$/);
+  expect(Object.fromEntries(seen)).toEqual({
+    [at('a folder')]: { is: 'folder' },
+    [at('$(reboot)')]: { is: 'program' },
+    [at("it's")]: { is: 'file' },
+    [at('plain')]: { is: 'file' },
+    [at('pipe')]: { is: 'other' },
+    [at('to-gone')]: { is: 'missing' },
+    [at('gone')]: { is: 'missing' },
+    [at('gone/deeper')]: { is: 'missing' },
+    [at('sleep')]: { is: 'missing', elsewhere },
+    [at('-n')]: { is: 'missing' },
+    sleep: { is: 'program' },
+    slep: { is: 'missing' },
+    cd: { is: 'program' },
+    '-n': { is: 'missing' },
+  });
+});
+
+test('more than one shell takes', async () => {
+  const paths = Array.from({ length: 5_000 }, (_, index) => `/nowhere/${index % 300}/${index}`);
+  expect((await lookAtPaths({ commands: createCommands() }, paths)).size).toBe(5_000);
+});
