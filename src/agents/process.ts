@@ -3,7 +3,7 @@
  * runs in its own process group and outlives the daemon; stopped means that nobody of the group is left.
  */
 
-import { type Clock, HostError, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
+import { type Clock, errorMessage, HostError, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -131,7 +131,7 @@ async function stop(operation: Operation, children: Map<string, Child>): Promise
   children.delete(recordPath(operation));
   await operation.ports.files.remove(recordPath(operation)).catch((error: unknown) => {
     // The record names a process that is gone, and no later one can be taken for it.
-    operation.log.debug({ reason: wordsOf(error) }, 'cannot remove the record of a stopped program');
+    operation.log.debug({ reason: errorMessage(error) }, 'cannot remove the record of a stopped program');
   });
   return { ok: true };
 }
@@ -153,7 +153,7 @@ async function monitor(operation: Operation, children: Map<string, Child>): Prom
   try {
     process = await readRecord(operation);
   } catch (error) {
-    return { status: 'unknown', reason: wordsOf(error) };
+    return { status: 'unknown', reason: errorMessage(error) };
   }
   if (process === undefined) return { status: 'not-running', reason: '' };
   const child = children.get(recordPath(operation));
@@ -198,10 +198,6 @@ async function reporting(work: () => Promise<OperationResult>): Promise<Operatio
 
 function failed(reason: string): OperationResult {
   return { ok: false, reason, timedOut: false };
-}
-
-function wordsOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Asks `holds` at growing intervals (10 .. 200 ms) until it is true; false when `within` ms passed first. */

@@ -7,27 +7,24 @@ import {
   FORWARD_MS,
   type ReportRequest,
 } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isMemberQuestion, type MemberQuestion } from '#src/cluster/base/member-questions.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
-
 import { isGuestKey } from '#src/cluster/ledger/guest-records.ts';
-
 import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/orders.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
 import { strayServiceOf } from '#src/cluster/services/stray-watch.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { includesMember, sameEpoch, sameMember } from '#src/membership/epoch.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
-export interface ClusterRpcDeps {
+export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'> {
   readonly self: Member;
-  readonly membership: () => Membership;
   readonly orderExecutor: () => OrderExecutor;
   readonly coordinator: () => Coordinator | undefined;
   /** Carries out an operator's command that a member has forwarded to this node as coordinator. */
@@ -45,7 +42,6 @@ export interface ClusterRpcDeps {
   /** Takes a member's report that somebody there joins or leaves a lockspace; only as coordinator. */
   readonly lockspacesTold?: () => void;
   readonly deadtime: () => Millis;
-  readonly clock: Clock;
 }
 
 /** Longest wait for the answer to an order, which ends earlier: the member keeps its agents' deadlines. */

@@ -1,24 +1,23 @@
 /** Leaving the cluster: the services move away, all members record the departure, and only then the node goes. */
 
 import type { Wait } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 
-export interface DepartureDeps {
+export interface DepartureDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'nextChange'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly coordinator: () => Coordinator | undefined;
   readonly local: LocalServices;
   /** A node that goes on with a lockspace that the others take for left would write beside them. */
@@ -26,10 +25,6 @@ export interface DepartureDeps {
   /** Why this node is not to leave after all, as long as it has not. */
   readonly recalled?: () => string | undefined;
   readonly quorum: Pick<QuorumController, 'letGo' | 'watchdog'>;
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface Departure {
@@ -72,7 +67,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
   }
 
   function nameOf(node: NodeId): string {
-    return deps.config().nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+    return nameOfNode(deps.config().nodes, node);
   }
 
   /** Stops what runs here, as there is nobody to hand over to and nobody to tell. */

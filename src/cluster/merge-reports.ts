@@ -1,27 +1,14 @@
 /** Makes the ledger of a view that this node forms, with what it knows now of peers, fences and operators. */
 
-import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { type Doubt, findDoubts, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
-import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { isOnThisHost } from '#src/config/address-meanings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
-
-export interface MergingParts {
-  readonly self: NodeId;
-  readonly config: ClusterConfig;
-  readonly membership: Membership;
-  readonly quorum: QuorumController;
-  readonly operators: NodeCommands;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
-}
+import type { Ledger } from '#src/membership/types.ts';
+import type { NodeParts } from './parts.ts';
 
 export interface Merged {
   readonly ledger: Ledger;
@@ -30,8 +17,10 @@ export interface Merged {
   readonly before: Ledger;
 }
 
-export function mergeReports(input: MergeInput, parts: MergingParts): Merged {
-  const { config, membership, quorum, operators, nodeName } = parts;
+export function mergeReports(input: MergeInput, parts: NodeParts): Merged {
+  const { membership, quorum, operators, nodeName } = parts;
+  const self = parts.node.self.id;
+  const config = parts.config();
   const confirmed = operators.confirmed(input.acceptances);
   const ledger = mergeView(input, {
     config,
@@ -47,12 +36,12 @@ export function mergeReports(input: MergeInput, parts: MergingParts): Merged {
       whyLeftOut({
         sharesHost: isOnThisHost(id, config),
         peer: membership.peer(id),
-        self: nodeName(parts.self),
+        self: nodeName(self),
         hasSession: membership.hasSession(id),
         problem: membership.sessionProblem(id),
       }),
   });
-  const own = input.acceptances.find((acceptance) => acceptance.member.id === parts.self);
+  const own = input.acceptances.find((acceptance) => acceptance.member.id === self);
   return { ledger, doubts: findDoubts(input.acceptances, ledger), before: own?.ledger ?? ledger };
 }
 

@@ -2,7 +2,8 @@
 
 import type { Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier, type NotifierDeps } from '#src/cluster/events/notifier.ts';
 import { peerEvent } from '#src/cluster/events/peer-events.ts';
@@ -44,24 +45,18 @@ import { isToldNow, readinessKey, readinessRecord } from '#src/cluster/ledger/re
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
 import { plain, toldByOthers, untold } from '#src/cluster/status/warnings.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-look.ts';
 import type { Files, Kernel } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { createLifeSign, type LifeSign } from './life-sign.ts';
 import type { NodeStrays } from './node-strays.ts';
-import { createTakeoverPreparation } from './takeover.ts';
 
-export interface WatchesDeps {
+export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'membership' | 'nodeName'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
-  readonly nodeName: (id: NodeId) => string;
   readonly catalog: AgentCatalog;
   readonly boot: string;
   /** Whether the active view of this node has a majority. */
@@ -111,8 +106,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
 }
 
 export function createWatches(deps: WatchesDeps): Watches {
-  const { self, config, nodeName, ports } = deps;
-  const emit = (event: EventFields): void => deps.events.emit(event);
+  const { self, config, nodeName, emit, ports } = deps;
   const { clock } = ports;
   const tell: HealthWatchDeps['tell'] = (report) => deps.rpc().tell(report);
   const lost = new Set<NodeId>();
@@ -331,19 +325,11 @@ export function createWatches(deps: WatchesDeps): Watches {
     devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
   }
 
-  const prepareTakeover = createTakeoverPreparation(ports);
-
   function prepareFor(peer: NodeId): void {
     checkDevices(peer);
     const view = deps.membership().agreement.activeView;
     if (view === undefined || deps.membership().held(peer) !== undefined) return;
-    const peers = deps.membership().peers();
     liveness.watch(peer);
-    const silent = peers.filter(({ state }) => state !== 'up').map(({ id }) => id);
-    // It only saves time: no mistake in it may end the daemon right before a failover.
-    prepareTakeover({ config: config(), ledger: ledger(), view, self, peer, silent }).catch(
-      (error: unknown) => ports.log.warn({ error }, 'the takeover could not be prepared'),
-    );
   }
 
   /** A device that has just fenced a node works: what stands against it is out of date. */

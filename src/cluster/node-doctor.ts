@@ -13,25 +13,24 @@ import type {
 } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { DOCTOR_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
-import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
+import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-export interface NodeDoctorDeps {
+export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
   readonly node: Pick<NodeDeps, 'self' | 'checkHost' | 'drbd' | 'lookAtHost' | 'rereadKeys' | 'ports'>;
-  readonly config: () => ClusterConfig;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact'>;
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  readonly nodeName: (id: NodeId) => string;
   readonly status: () => StatusDocument;
   readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
 }

@@ -1,5 +1,6 @@
 /** Connects the lockspaces of this node's kernel with the coordinator, which may be this node itself. */
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { LOCKSPACES_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -19,7 +20,7 @@ import {
   type ShownLockspaces,
   showLockspaces,
 } from '#src/cluster/lockspaces/shown.ts';
-import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -27,12 +28,9 @@ import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 
-export interface NodeLockspacesParts {
+export interface NodeLockspacesParts extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
   readonly node: Pick<NodeDeps, 'self' | 'incarnation' | 'agents' | 'ports' | 'runFolder' | 'log'>;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
-  readonly nodeName: (id: NodeId) => string;
   readonly changed: () => void;
   /** A node that is leaving may have unmounted its last file system. */
   readonly recordLeavers: () => void;

@@ -4,27 +4,21 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
-import type { LocalDeps, LocalEvent, LocalServices } from '#src/resources/node/local-types.ts';
+import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
 import { withoutOthersInstances } from '#src/resources/node/own-instances.ts';
+import type { NodeContext } from './base/context.ts';
 
-/** `configManager`: has the configuration in use, and earlier ones. `services`: those of the one in use. */
 export function createNodeServices(
   { self, incarnation, config, ports, log, agents, runFolder }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
-  services: () => readonly ServiceConfig[],
-  reported: (event: LocalEvent) => void,
-  {
-    membership,
-    ...about
-  }: { readonly membership: () => Membership } & Required<
-    Pick<LocalDeps, 'mayMend' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'>
+  { membership, config: activeConfig }: NodeContext,
+  hooks: Required<
+    Pick<LocalDeps, 'reported' | 'mayMend' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'>
   >,
 ): LocalServices {
   const ledger = (): Ledger => membership().agreement.ledger;
@@ -41,7 +35,6 @@ export function createNodeServices(
     journalFolder: runFolder,
     bootId: incarnation.boot,
     maxParallel: () => configManager.localConfig.config.maxParallel,
-    reported,
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
     isUnmanaged: (service) => isUnmanaged(ledger(), service),
     coordinatorResumes: () =>
@@ -56,10 +49,10 @@ export function createNodeServices(
       const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === incarnation.boot;
       return isSameBoot && state === 'started' && after === undefined ? 'this-node' : undefined;
     },
-    ...about,
+    ...hooks,
   });
   return withoutOthersInstances(local, (id) => {
-    const only = services().find((service) => service.id === id)?.only;
+    const only = activeConfig().services.find((service) => service.id === id)?.only;
     return only !== undefined && only !== self.id;
   });
 }

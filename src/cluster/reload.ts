@@ -2,22 +2,18 @@
 
 import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/commands.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
-export interface MaintenanceDeps {
+export interface MaintenanceDeps extends Pick<NodeContext, 'config' | 'membership' | 'nextChange'> {
   readonly node: Pick<NodeDeps, 'self' | 'keys' | 'rereadKeys' | 'restart'>;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly leaving: () => boolean;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
   /** Takes up new keys. */
   readonly use: (keys: ClusterKeys) => void;
 }
@@ -33,8 +29,7 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
   let keys = node.keys;
 
   function keyObjections(next: ClusterKeys): readonly string[] {
-    const nodeName = (id: NodeId): string =>
-      config().nodes.find((one) => one.id === id)?.name ?? `node ${id}`;
+    const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
     return rotationObjections(keys, next, keysOfPeers(membership(), nodeName));
   }
 

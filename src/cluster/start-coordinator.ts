@@ -1,10 +1,6 @@
 /** Creates the parts of a coordinator for one view: for services and fences, operators' commands, and configuration. */
 
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CommandDispatcher, createCommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
-import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
-import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import {
   type Coordinator,
   type CoordinatorDeps,
@@ -13,11 +9,8 @@ import {
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
-import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { createDirectiveCounter } from '#src/cluster/ledger/directive-effects.ts';
 import { withForeignFields } from '#src/cluster/ledger/kept-fields.ts';
-import type { QuorumController } from '#src/cluster/quorum/controller.ts';
-import type { RunningMigrations } from '#src/cluster/services/running-migrations.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { startFence } from '#src/fencing/fencer.ts';
@@ -28,31 +21,13 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
-import type { Departure } from './departure.ts';
 import type { Merged } from './merge-reports.ts';
-import type { Watches } from './monitors.ts';
-import type { NodeLockspaces } from './node-lockspaces.ts';
+import type { NodeParts } from './parts.ts';
 
-export interface CoordinatingParts {
-  readonly node: Pick<NodeDeps, 'ports' | 'log' | 'events' | 'catalog' | 'agents' | 'readBmcTimer'>;
-  readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly configManager: ConfigManager;
-  readonly membership: Membership;
-  readonly rpc: ClusterRpc;
-  readonly quorum: QuorumController;
-  readonly operators: NodeCommands;
-  readonly departure: Departure;
-  readonly watches: Pick<Watches, 'lifeSign' | 'hosts' | 'liveness'>;
-  readonly lockspaces: Pick<NodeLockspaces, 'beforeStart'>;
-  readonly migrations: Pick<RunningMigrations, 'progress'>;
-  readonly fenceTimes: Pick<FenceTimes, 'offFor'>;
+export interface ViewStart {
   /** Merged reports from which the view was formed. */
   readonly merged: Merged;
   readonly ledgerBeforeDoubt: Ledger | undefined;
-  /** Resolves when no fence agent of an earlier view runs any more. */
-  readonly agentsGone: Promise<void>;
-  readonly nodeName: (id: NodeId) => string;
   /** Called when the ledger that all members have stored has changed. */
   readonly changed: () => void;
 }
@@ -62,9 +37,14 @@ export interface Coordinating {
   readonly serviceCommands: CommandDispatcher;
 }
 
-export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
-  const { membership, quorum, configManager, rpc, config, changed, self } = parts;
-  const { ports, log, events, catalog } = parts.node;
+export function coordinate(
+  view: View,
+  parts: NodeParts,
+  { merged, ledgerBeforeDoubt, changed }: ViewStart,
+): Coordinating {
+  const { membership, quorum, configManager, rpc, config } = parts;
+  const self = parts.node.self.id;
+  const { ports, log, catalog } = parts.node;
   const { agreement } = membership;
   const place = `${showEpoch(view.epoch)}@${ports.clock.wall()}`;
   const members = view.members.map(({ id }) => id);
@@ -97,9 +77,9 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
     changed,
     configuration: configCoordinator,
     ledger: agreement.ledger,
-    ledgerBeforeDoubt: parts.ledgerBeforeDoubt,
-    ledgerBeforeReports: parts.merged.before,
-    doubts: parts.merged.doubts,
+    ledgerBeforeDoubt,
+    ledgerBeforeReports: merged.before,
+    doubts: merged.doubts,
     membership,
     quorum,
     rpc,
@@ -118,7 +98,7 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
       // A node that is recorded as fenced gets its power back, whatever becomes of the view.
       powerOnOnce(request, method, fencerPorts, new AbortController().signal),
     readBmcTimer: parts.node.readBmcTimer ?? bmcTimerReader(fencerPorts),
-    agentsGone: parts.agentsGone,
+    agentsGone: parts.fences.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,
     isHostSilent: (node) => parts.watches.hosts.silent().has(node),
@@ -136,7 +116,7 @@ export function coordinate(view: View, parts: CoordinatingParts): Coordinating {
         offFor: parts.fenceTimes.offFor,
       }),
     clock: ports.clock,
-    emit: (event) => events.emit(event),
+    emit: parts.emit,
   });
   configCoordinator.look();
   const nodes = (): ClusterConfig['nodes'] => config().nodes;

@@ -29,3 +29,8 @@ export function nodeOfHost<N extends Named>(nodes: readonly N[], hostname: strin
   const found = nodesOfHost(nodes, hostname);
   return found.length === 1 ? found[0] : undefined;
 }
+
+/** Falls back to the id, because the ledger can refer to a node that was removed from cluster.xml. */
+export function nameOfNode(nodes: readonly (Named & { readonly id: number })[], id: number): string {
+  return nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+}

@@ -1,5 +1,5 @@
 /** The real Commands: programs in their own process group, bounded in time and output, whatever they leave behind. */
-import { openOutput } from '#src/host/capture.ts';
+import { type Output, openOutput } from '#src/host/capture.ts';
 import { dial } from '#src/host/dial.ts';
 import { follow } from '#src/host/follow.ts';
 import { hostError } from '#src/host/host-error.ts';
@@ -7,7 +7,6 @@ import { launch } from '#src/host/launch.ts';
 import { launchError, launched } from '#src/host/launcher.ts';
 import type { Command, CommandOutcome, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
-import { type Begun, createSpareShells, type SpareShells } from '#src/host/spare-shells.ts';
 import { type Exit, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
@@ -19,33 +18,25 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 type Cut = 'timed-out' | 'cancelled';
 
+interface Begun {
+  readonly child: Spawned;
+  readonly output: Output;
+}
+
 /**
  * A process that leaves its group (setsid) escapes the killing, and a group that hangs in the kernel is given up
  * 4 s after the timeout; the outcome is `timed-out` or `cancelled` all the same.
  */
 export function createCommands(): Commands {
-  const spares = createSpareShells();
-  return {
-    follow,
-    dial,
-    alive: processAlive,
-    groupAlive,
-    signalGroup,
-    prepare: spares.prepare,
-    dismiss: spares.dismiss,
-    run: (command, cancel) => run(spares, command, cancel),
-    launch: (spec, exited) => launch(spares, spec, exited),
-  };
+  return { run, launch, follow, dial, alive: processAlive, groupAlive, signalGroup };
 }
 
-async function run(spares: SpareShells, command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
+async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
   await spawnTurn();
   if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
   let begun: Begun;
   try {
-    // Also a spare shell becomes the launcher first: it gets the environment, by which it is found, before any storage can hang.
-    const program = { ...command, ...launched(command) };
-    begun = spares.become(program, program) ?? (await spawnFor(program));
+    begun = await spawnFor({ ...command, ...launched(command) });
   } catch (error) {
     return { kind: 'not-started', reason: hostError(error, `start ${command.file}`).message };
   }

@@ -4,26 +4,18 @@ import { hostError } from '#src/host/host-error.ts';
 import { launchedIn } from '#src/host/launcher.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { LaunchSpec, ProcessId } from '#src/host/ports.ts';
-import type { SpareShells } from '#src/host/spare-shells.ts';
 import { type Exit, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** `exited` gets words such as `exit code 3`, or `signal SIGKILL`. Rejects with HostError if it can't start. */
-export async function launch(
-  spares: SpareShells,
-  spec: LaunchSpec,
-  exited?: (how: string) => void,
-): Promise<ProcessId> {
+export async function launch(spec: LaunchSpec, exited?: (how: string) => void): Promise<ProcessId> {
   await spawnTurn();
   const isOwn = isOwnStorage(spec.log);
   const path = isOwn ? spec.log : '/dev/null';
   const log = openLog(path);
   try {
     const program = { ...launchedIn(spec.cwd ?? '', isOwn ? '' : spec.log, spec), env: spec.env };
-    // A spare shell could not tell at once that another program is missing.
-    const spare = program.file === '/bin/sh' ? spares.become(program, { log: path }) : undefined;
-    spare?.output.close();
-    const child = spare?.child ?? (await spawnGroup({ ...program, stdout: log, stderr: log }));
+    const child = await spawnGroup({ ...program, stdout: log, stderr: log });
     child.unref();
     void child.exit.then((exit) => exited?.(describeExit(exit)));
     return child.process;

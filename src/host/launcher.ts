@@ -12,9 +12,6 @@ interface Started {
 /** Name of the shell in its own messages, which tells them from those of the program. */
 const NAME = 'picket-launcher';
 
-/** Such a shell that reads from its standard input what to start. Some systems tell by the end of the name that a shell is meant. */
-export const LAUNCHER_ON_INPUT = { file: '/bin/sh', args: ['-s'], name: `${NAME}/sh` } as const;
-
 /** The program, or the shell that starts it: a name alone is looked for in /usr/local, too. */
 export function launched({ file, args }: Started): Started {
   if (isOwnStorage(file)) return { file, args };
@@ -33,7 +30,6 @@ exec "$@"`;
 
 /** The system's error when the shell could not start the program; undefined when that ran, whatever its exit code. */
 export function launchError(code: number, stderr: string): 'ENOENT' | 'EACCES' | undefined {
-  const isOwn = [NAME, LAUNCHER_ON_INPUT.name].some((name) => stderr.startsWith(`${name}: `));
-  if ((code !== 126 && code !== 127) || !isOwn) return undefined;
+  if ((code !== 126 && code !== 127) || !stderr.startsWith(`${NAME}: `)) return undefined;
   return code === 126 ? 'EACCES' : 'ENOENT';
 }

@@ -178,13 +178,6 @@ export interface Commands {
   dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
   /** Starts a program in its own process group; it outlives this daemon. Rejects with HostError if it can't start. */
   launch(spec: LaunchSpec, exited?: (how: string) => void): Promise<ProcessId>;
-  /**
-   * Says that so many programs may have to be started in a hurry within `duration`: their processes are created now. Resolves when
-   * they are there; never rejects.
-   */
-  prepare?(count: number, duration: Millis): Promise<void>;
-  /** Ends those of them that are left, and resolves when they are gone: a program that takes this one's place would not reap them. */
-  dismiss?(): Promise<void>;
   /** Whether exactly that process (not a later one with its pid) is alive and not a zombie. */
   alive(process: ProcessId): boolean;
   /** Whether any process of its group, the leader or one it left behind, still lives (zombies do not count). */
@@ -347,4 +340,8 @@ export class HostError extends Error {
     super(message);
     this.code = code;
   }
+}
+
+export function errorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -1,11 +1,9 @@
 /** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { hostError } from '#src/host/host-error.ts';
-import { LAUNCHER_ON_INPUT } from '#src/host/launcher.ts';
 import { createUnsheltered } from '#src/host/oom-score.ts';
 import { HostError, type ProcessId } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
@@ -31,10 +29,8 @@ export interface Spawned {
   readonly exit: Promise<Exit>;
   /** Lets this daemon end while the process runs. */
   unref(): void;
-  /** Takes that back. */
-  ref(): void;
-  /** Ends the open inputs, with these last texts. */
-  closeInput(text?: string, later?: string): void;
+  /** Closes an input that was left open. */
+  closeInput(): void;
 }
 
 /** Characters of a line that are handed on; the rest is dropped. */
@@ -79,50 +75,24 @@ export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   return spawned(child.nodeChildProcess, pid, exit);
 }
 
-/**
- * Starts a shell that reads from its standard input what to become; the descriptor 3 is the input of that program. Not by execa, whose
- * streams and promises cost more than such a shell: there are hundreds, and all end at the busiest time. Rejects when it can't be started.
- */
-export async function spawnLauncher(stdout: number, stderr: number): Promise<Spawned> {
-  const { file, args, name } = LAUNCHER_ON_INPUT;
-  const child = unsheltered(() =>
-    spawn(file, args, { env: {}, argv0: name, stdio: ['pipe', stdout, stderr, 'pipe'], detached: true }),
-  );
-  if (child.pid === undefined) throw (await once(child, 'error'))[0];
-  const exit = new Promise<Exit>((resolve) =>
-    child.once('exit', (code, signal) => {
-      // What the program has left behind may keep that input for its life.
-      child.stdio[3]?.destroy();
-      resolve(exitOf(code, signal));
-    }),
-  );
-  return spawned(child, child.pid, exit);
-}
-
 function exitOf(code: number | null | undefined, signal: string | null | undefined): Exit {
   return typeof signal === 'string' ? { kind: 'signalled', signal } : { kind: 'exited', code: code ?? 255 };
 }
 
 function spawned(child: ChildProcess, pid: number, exit: Promise<Exit>): Spawned {
-  const inputs = [0, 3].flatMap((fd) => (child.stdio[fd] as Socket | null | undefined) ?? []);
-  // The program may be gone when they are closed.
-  for (const socket of inputs) socket.on('error', () => {});
+  const input = child.stdin as Socket | null;
+  // The program may already have exited when its input is closed.
+  input?.on('error', () => {});
   // The child is not yet reaped, thus in /proc even if it ended already.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
     process: { pid, startTicks },
     exit,
     unref() {
-      for (const handle of [child, ...inputs]) handle.unref();
+      child.unref();
+      input?.unref();
     },
-    ref: () => child.ref(),
-    closeInput(...texts) {
-      for (const [index, socket] of inputs.entries()) {
-        const text = texts[index] ?? '';
-        if (text === '') socket.destroy();
-        else socket.end(text);
-      }
-    },
+    closeInput: () => void input?.destroy(),
   };
 }
 

@@ -3,7 +3,13 @@
  * which counts when a host takes over thirty guests. Each call has its own connection, so a guest that hangs holds up
  * no other.
  */
-import type { Clock, CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
+import {
+  type Clock,
+  type CommandOutcome,
+  type Commands,
+  errorMessage,
+  type Millis,
+} from '#src/host/ports.ts';
 import { QEMU_URI, XEN_URI } from './host-uri.ts';
 import type { Reading } from './readings.ts';
 import { REFUSAL } from './refusal.ts';
@@ -72,9 +78,7 @@ export async function askDaemon(
       return typeof told === 'string' ? { ...done, stdout: told } : { ...done, stdout: '', reading: told };
     } catch (error) {
       if (error instanceof RpcRefused) return refused(error.message, error.code);
-      return asked
-        ? refused(`Disconnected from ${uri} due to ${error instanceof Error ? error.message : String(error)}`)
-        : undefined;
+      return asked ? refused(`Disconnected from ${uri} due to ${errorMessage(error)}`) : undefined;
     }
   }
 

@@ -1,5 +1,5 @@
 /** Asks another member in agreement: returns the wanted reply, or throws an error that says whose fault it is. */
-import type { Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { sameEpoch } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
@@ -39,7 +39,7 @@ export async function ask<T extends 'accept' | 'installed' | 'replicated'>(
   const askedAt = now();
   const reply = await request(member, message, timeout).catch((error: unknown) => {
     failed(member.id, askedAt, 'silent');
-    throw new Unable(error instanceof Error ? error.message : String(error));
+    throw new Unable(errorMessage(error));
   });
   if (reply.type === 'refused') {
     seen(reply.promised);

@@ -95,7 +95,7 @@ export const REPORTS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/node.ts',
-        find: 'await lookAtAll(this.#local, this.#config, this.#deps.ports.clock);',
+        find: 'await probeAll(this.#parts);',
         replace: '',
       },
       {

@@ -12,7 +12,7 @@ import { exposure, secretAttributes, secretParts } from '#src/config/secrets/sec
 import { createLocator } from '#src/config/xml/positions.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files } from '#src/host/ports.ts';
-import { checkPorts, type HostFindings, problemsHere } from './check-host.ts';
+import { type HostFindings, problemsHere } from './check-host.ts';
 import { findConfig } from './given-file.ts';
 import { quorumText } from './quorum-text.ts';
 import { CliError } from './run.ts';
@@ -39,13 +39,12 @@ export interface CheckedFile {
 /** Checks the file, by default this host's own, and what this host lacks for it. Throws CliError when there is none. */
 export async function checkFile(files: Files, file?: string): Promise<CheckedFile> {
   const { path, text, mode } = await find(files, file === undefined ? USUAL_FILES : [file]);
-  const ports = await checkPorts(files);
   const { config: read, problems: found, fencePlaces, root } = loadShown(text, path, agents, undefined, true);
   const isOwn = file === undefined || USUAL_FILES.includes(file);
   const here: HostFindings =
     read === undefined || fencePlaces === undefined
       ? { node: undefined, problems: [] }
-      : await problemsHere({ text, file: path, config: read, fencePlaces, root }, ports, isOwn);
+      : await problemsHere({ text, file: path, config: read, fencePlaces, root }, files, isOwn);
   const problems = sortProblems([...found, ...here.problems, ...exposed(path, mode, text)]);
   const config = problems.some(({ severity }) => severity === 'error') ? undefined : read;
   const key =

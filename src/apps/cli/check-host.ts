@@ -8,7 +8,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createKernel } from '#src/host/kernel.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
-import { checkHost, type HostCheckDeps } from '#src/preflight/check-host.ts';
+import { checkHost } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
 import { readHostname } from './hostname.ts';
@@ -23,23 +23,9 @@ export interface HostFindings {
 /** Deadline of the checks: fence agents are programs of some 100 ms each, on a busy host some seconds. */
 const WITHIN: Millis = 30_000;
 
-/** Programs of a usual check: a fence agent twice, and a look at the host. */
-const PROGRAMS = 4;
-
-/** What a check runs its programs with. Their processes are created now, as that costs more once the file is in memory. */
-export async function checkPorts(files: Files): Promise<HostCheckDeps['ports']> {
-  const commands = createCommands();
-  await commands.prepare?.(PROGRAMS, WITHIN);
-  return { clock: createClock(), commands, files };
-}
-
 /** `isOwn`: a daemon of this host would read this very file. */
-export async function problemsHere(
-  read: ReadText,
-  ports: HostCheckDeps['ports'],
-  isOwn: boolean,
-): Promise<HostFindings> {
-  const { files } = ports;
+export async function problemsHere(read: ReadText, files: Files, isOwn: boolean): Promise<HostFindings> {
+  const ports = { clock: createClock(), commands: createCommands(), files };
   const { nodes } = read.config;
   const hostname = await readHostname(files);
   const journal = await files.read(`${RUN_FOLDER}/operations.json`).then(parseJournal, String);

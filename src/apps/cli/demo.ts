@@ -6,7 +6,7 @@
 import { parseArgs } from 'node:util';
 import { createControlClient } from '#src/api/client.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Clock, pause } from '#src/host/ports.ts';
+import { type Clock, errorMessage, pause } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type Cluster, prepareCluster } from './demo/cluster.ts';
 import { DEMO_CLUSTER, NODES, SERVICES } from './demo/demo-cluster.ts';
@@ -68,10 +68,7 @@ function parse(args: readonly string[]): DemoOptions & { readonly help: boolean 
     return parseArgs({ args: [...args], options: { keep: flag, json: flag, help: { ...flag, short: 'h' } } })
       .values;
   } catch (error) {
-    throw new CliError(
-      `${error instanceof Error ? error.message : String(error)}\nTry: picket demo --help`,
-      2,
-    );
+    throw new CliError(`${errorMessage(error)}\nTry: picket demo --help`, 2);
   }
 }
 
@@ -91,9 +88,7 @@ async function runDemo(options: DemoOptions): Promise<number> {
   } catch (error) {
     teller.flush();
     const logs = cluster.nodes.map((node) => `--- the end of ${node.name}'s log\n${node.logTail(15)}`);
-    throw new CliError(
-      `the demo did not work: ${error instanceof Error ? error.message : String(error)}\n${logs.join('\n')}`,
-    );
+    throw new CliError(`the demo did not work: ${errorMessage(error)}\n${logs.join('\n')}`);
   } finally {
     observer.close();
     await cluster.end();

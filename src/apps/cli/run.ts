@@ -1,6 +1,6 @@
 /** Runs every command, and turns what it throws into one line and an exit code, never a stack trace unasked. */
 import { ControlError } from '#src/api/client-error.ts';
-import { HostError } from '#src/host/ports.ts';
+import { errorMessage, HostError } from '#src/host/ports.ts';
 import { printError } from './terminal.ts';
 
 /** An error that the user can mend: shown as it is. `exitCode`: 1 failed, 2 wrong usage. */
@@ -33,6 +33,6 @@ export async function run(name: string, command: () => Promise<number>): Promise
 export function explain(error: unknown): string {
   if (error instanceof CliError || error instanceof ControlError || error instanceof HostError)
     return error.message;
-  const text = error instanceof Error ? error.message : String(error);
+  const text = errorMessage(error);
   return `a mistake in this program: ${text.split('\n')[0]} (PICKET_DEBUG=1 shows where)`;
 }

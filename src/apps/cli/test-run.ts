@@ -14,7 +14,7 @@ import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Files, Log } from '#src/host/ports.ts';
+import { errorMessage, type Files, type Log } from '#src/host/ports.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { lookAt, startTree, stopTree } from '#src/resources/node/tree-runner.ts';
@@ -69,7 +69,7 @@ async function refuseBesideDaemon(
 ): Promise<void> {
   const status = await client.status().catch((error: unknown) => {
     if (error instanceof ControlError && error.kind === 'no-daemon') return undefined;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     throw new CliError(`nothing was done, since picketd may be in charge of ${id}: ${reason}`);
   });
   const known = status?.services.find((service) => service.id === id || service.id === instanceOf);

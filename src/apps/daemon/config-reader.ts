@@ -5,6 +5,7 @@
 import { Worker } from 'node:worker_threads';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
 import { programFile } from '#src/host/installation.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import { type ForHost, type HostText, questionsFor } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';
 
@@ -50,6 +51,6 @@ async function inThread<Found extends object>(task: ConfigText | HostText): Prom
       thread.on('exit', () => reject(new Error('its thread has ended')));
     });
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return errorMessage(error);
   }
 }

@@ -99,7 +99,6 @@ async function reboot(): Promise<void> {
 
 /** Runs the program again in place of this process. */
 async function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
-  await host.commands.dismiss?.();
   const { execPath, execArgv, argv, env } = process;
   const told = terminated ? { [TERMINATED]: '1' } : {};
   process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...told });

@@ -8,6 +8,7 @@ import { serveControl } from '#src/api/server.ts';
 import { createClock } from '#src/host/clock.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { createLog, logForm } from '#src/host/log.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 import type { Begun, StatusTask } from './status-thread.ts';
 
@@ -35,7 +36,7 @@ const server = await serveControl({
   clock,
   log,
   sockets,
-}).catch((error: unknown) => (error instanceof Error ? error.message : String(error)));
+}).catch(errorMessage);
 port.postMessage((typeof server === 'string' ? server : undefined) satisfies Begun);
 if (typeof server !== 'string') {
   const metrics = address && serveMetrics({ control, address, clock, log });

@@ -1,7 +1,7 @@
 /** Gathers everything that one host can tell about a span of time. It only looks, and does without the daemon. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
-import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
+import { type Clock, type Commands, errorMessage, type Files, type Millis } from '#src/host/ports.ts';
 import { createCleaner } from './cleaner.ts';
 import { type Gap, type HostPart, PART_LIMIT, type ReportFile, type Span } from './host-part.ts';
 import { knownSecrets, type Places } from './known-secrets.ts';
@@ -75,7 +75,7 @@ async function statusFiles(
   } catch (error) {
     return {
       files: [],
-      gaps: [{ what: 'picket status', why: error instanceof Error ? error.message : String(error) }],
+      gaps: [{ what: 'picket status', why: errorMessage(error) }],
     };
   }
 }

@@ -1,5 +1,6 @@
 /** Carries out operators' commands on services, as coordinator: by turns, and within the restrictions. */
 
+import { nameOfNode } from '#src/config/node-names.ts';
 import { withPreferred } from './directive-check.ts';
 import { type CommandQueue, createCommandQueue } from './queue.ts';
 import { createServiceCommands, type ServiceCommands, type ServiceCommandsDeps } from './service-commands.ts';
@@ -14,7 +15,7 @@ export function createCommandDispatcher(deps: ServiceCommandsDeps): CommandDispa
     run: async (command, overruled) =>
       coordinator.told(await commands.run(withPreferred(coordinator, command), overruled)),
     entry: (service) => coordinator.services.entry(service),
-    nodeName: (id) => deps.nodes().find((node) => node.id === id)?.name ?? `node ${id}`,
+    nodeName: (id) => nameOfNode(deps.nodes(), id),
     clock,
   });
   return {

@@ -3,6 +3,7 @@
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
@@ -17,29 +18,24 @@ import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { readsOn } from '#src/fencing/agents/power-reading.ts';
 import type { FenceWish } from '#src/fencing/fence-types.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId } from '#src/membership/types.ts';
 
-export interface NodeCommandsDeps {
+export interface NodeCommandsDeps
+  extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'nextChange'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly coordinator: () => Coordinator | undefined;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
-  readonly clock: Clock;
   readonly ports: AgentPorts;
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
 }

@@ -6,6 +6,7 @@
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { type ClusterRpc, FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { directive, failing, isToReboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
@@ -21,7 +22,7 @@ import { createResetExecutor } from '#src/cluster/services/reset-executor.ts';
 import { createResetRequest, type ResetRequest } from '#src/cluster/services/reset-request.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';
@@ -39,14 +40,12 @@ export type RebootStep = { readonly node: string; readonly target: Incarnation }
   | { readonly step: 'failed'; readonly why: string }
 );
 
-export interface RebootCommandsDeps extends Omit<RebootExecutorDeps, 'refuse'> {
+export interface RebootCommandsDeps
+  extends Omit<RebootExecutorDeps, 'refuse'>,
+    Pick<NodeContext, 'clock' | 'log' | 'nextChange'> {
   readonly operators: () => Pick<NodeCommands, 'fence'>;
-  readonly log: Log;
   readonly coordinator: () => Coordinator | undefined;
   readonly forward: ClusterRpc['forward'];
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
-  readonly clock: Clock;
 }
 
 export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalled'> {

@@ -14,6 +14,7 @@ import {
   nameOf,
   shortDigest,
 } from '#src/cluster/base/configuration.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
@@ -28,7 +29,8 @@ import { createRollout, type Rollout, type RolloutDeps } from './rollout.ts';
 import { withStarts } from './start-results.ts';
 
 export interface ConfigCoordinatorDeps
-  extends Pick<RolloutDeps, 'services' | 'perform' | 'retired' | 'unmanaged' | 'lost' | 'clock' | 'log'> {
+  extends Pick<RolloutDeps, 'services' | 'perform' | 'retired' | 'unmanaged' | 'lost' | 'clock' | 'log'>,
+    Pick<NodeContext, 'nodeName' | 'nextChange'> {
   readonly self: NodeId;
   readonly view: View;
   /** Path of this node's cluster.xml. */
@@ -44,9 +46,6 @@ export interface ConfigCoordinatorDeps
   /** The version of cluster.xml that the node shows in its heartbeats. */
   readonly shows: (node: NodeId) => number | undefined;
   readonly deadtime: () => Millis;
-  readonly nodeName: (id: NodeId) => string;
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
 }
 
 export interface ConfigCoordinator {

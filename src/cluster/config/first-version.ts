@@ -5,14 +5,15 @@
 
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
 import { shortDigest } from '#src/cluster/base/configuration.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { ConfigLook, LocalConfig } from './local-config.ts';
 
-export interface FirstDeps {
+export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   /** Path of cluster.xml, the same on all nodes. */
   readonly path: string;
   readonly self: NodeId;
@@ -27,9 +28,6 @@ export interface FirstDeps {
   readonly push: (text: string, who: string, why: string) => Promise<unknown>;
   readonly nothingRuns: () => boolean;
   readonly stopped: () => boolean;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 /** Attempts to ask a member that does not answer: an older version of Picket never does. */

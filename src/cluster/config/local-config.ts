@@ -11,10 +11,11 @@ import {
   type ReadFile,
   shortDigest,
 } from '#src/cluster/base/configuration.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
-import { type Clock, HostError, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, createConfigFile, hiddenYet, nameFor } from './file.ts';
@@ -27,7 +28,7 @@ export interface ConfigLook {
   readonly file: ConfigName | null;
 }
 
-export interface LocalConfigDeps {
+export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly source: ConfigurationSource;
   readonly nodeName: string;
   readonly ledger: () => Ledger;
@@ -39,8 +40,6 @@ export interface LocalConfigDeps {
   readonly hostObjections: (next: ClusterConfig) => Promise<readonly string[]>;
   /** Called when this node has changed to another configuration; `added`: services that the one before did not have. */
   readonly use: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface LocalConfig {

@@ -16,18 +16,19 @@ import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { ledgerInForce, lostAmong } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -44,17 +45,14 @@ import { createLocalConfig, type LocalConfig, type LocalConfigDeps } from './loc
 import { restoreVersion } from './restore.ts';
 import { configWaits } from './status.ts';
 
-export interface ConfigManagerDeps {
+export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nextChange'> {
   readonly node: Pick<
     NodeDeps,
     'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runFolder' | 'checkHost'
   >;
-  readonly membership: () => Membership;
   readonly rpc: () => ClusterRpc;
   /** See LocalConfigDeps. */
   readonly use: LocalConfigDeps['use'];
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
 }
 
 export interface ConfigManager {
@@ -134,7 +132,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   });
 
   function nameOf(id: NodeId): string {
-    return localConfig.config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nameOfNode(localConfig.config.nodes, id);
   }
 
   /** Text of a version from another member. The coordinator is asked first: it is most likely to have it. */

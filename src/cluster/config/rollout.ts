@@ -5,17 +5,18 @@
  */
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ChangingService, CONFIG_KEY, type ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Log } from '#src/host/ports.ts';
+import type { Cancel } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import { heldBy } from './held-back.ts';
 
-export interface RolloutDeps {
+export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   /** The version in force, without stand-ins for removed services. */
   readonly config: () => ClusterConfig;
   /** The record as this coordinator has it: ahead of the ledger while it is being stored. */
@@ -32,7 +33,6 @@ export interface RolloutDeps {
   /** Services in the ledger that the configuration does not have. */
   readonly retired: () => readonly string[];
   readonly members: ReadonlySet<NodeId>;
-  readonly nodeName: (id: NodeId) => string;
   /** Whether Picket must leave the service alone now: it is frozen, or all are in maintenance. */
   readonly unmanaged: (service: string) => boolean;
   /**
@@ -43,8 +43,6 @@ export interface RolloutDeps {
   /** Whether that node uses the version in force. */
   readonly follows: (node: NodeId) => boolean;
   readonly self: NodeId;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface Rollout {

@@ -1,18 +1,16 @@
 /** Services touched by a push that do not start: a version that is in force, but starts nothing, was not wanted. */
 
 import type { ConfigPushResult } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 
-export interface StartsDeps {
+export interface StartsDeps extends Pick<NodeContext, 'clock' | 'nextChange'> {
   readonly services: () => Pick<ServiceController, 'entry' | 'unplaced' | 'isPassing'>;
   /** Whether another service is about to give up what that one waits for. */
   readonly isNext: (service: string) => boolean;
-  /** Resolves at the next change of the ledger, or a keepalive later. */
-  readonly nextChange: () => Promise<void>;
   /** Whether the version is still in force, and this node coordinates. */
   readonly isCurrent: () => boolean;
-  readonly clock: Clock;
 }
 
 /** Time to wait for starts: most are over then; `picket status` tells the rest. */

@@ -3,7 +3,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import {
@@ -35,24 +35,22 @@ import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceJob, FenceProgress, FenceRequest, FenceWish } from '#src/fencing/fence-types.ts';
-import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId, NodeRecord, View } from '#src/membership/types.ts';
 import { canMoveExternally, migratable, mustLend } from '#src/resources/migratable.ts';
-
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { partitionWarning } from './partition-warning.ts';
 
-export interface CoordinatorDeps {
+export interface CoordinatorDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   readonly self: NodeId;
   readonly view: View;
-  readonly config: () => ClusterConfig;
   /** The ledger that all members have stored. */
   readonly ledger: Ledger;
   /** The ledger as this node had stored it before the members' reports were merged into it. */
@@ -88,9 +86,6 @@ export interface CoordinatorDeps {
   readonly falseFence: () => string | undefined;
   /** Restrictions of starts by the configuration. */
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
   readonly changed: () => void;
 }
 
@@ -124,8 +119,7 @@ export interface Coordinator {
 export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const { self, view, config, ledger, clock } = deps;
   const members = new Set(view.members.map((member) => member.id));
-  const nodeName = (id: NodeId): string =>
-    config().nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
   /** Members whose leave is being recorded: it stands even if they change their mind, so nothing is placed there. */
   const gone = new Set<NodeId>();
   /** Time since when this node has wanted exactly the members of this view (monotonic ms). */

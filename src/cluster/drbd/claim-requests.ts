@@ -1,23 +1,20 @@
 /** Claims to fence live members: brought to the coordinator, decided there, carried out by a node that may. */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaim, type DrbdClaims } from './claims.ts';
 
-export interface DrbdClaimingDeps {
+export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly operators: () => Pick<NodeCommands, 'fence'>;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
-  readonly clock: Clock;
   /** Called when a claimed fence begins. */
   readonly began: (target: NodeConfig) => void;
 }

@@ -14,12 +14,12 @@ import type {
 } from '#src/api/types/commands.ts';
 import type { Wait, Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import type { Clock, Drbd, DrbdResource, Files, Log, Millis } from '#src/host/ports.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { Drbd, DrbdResource, Files, Millis } from '#src/host/ports.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownGround } from '#src/resources/node/local-types.ts';
@@ -53,10 +53,9 @@ import { routeUseData } from './use-data-routing.ts';
 export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began'>,
     OffNowDeps,
-    Pick<CopyTrackerDeps, 'boot' | 'tell' | 'unready'> {
+    Pick<CopyTrackerDeps, 'boot' | 'tell' | 'unready'>,
+    Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly quorum: () => QuorumVerdict;
   /** Access to DRBD; undefined on a host without it. */
   readonly drbd: Drbd | undefined;
@@ -72,9 +71,6 @@ export interface DrbdControllerDeps
   readonly fenceTimes: FenceTimes;
   readonly files: Files;
   readonly runFolder: string;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface DrbdController extends DrbdControl, StartGuard {

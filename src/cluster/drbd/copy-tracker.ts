@@ -1,28 +1,27 @@
 /** Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them. */
 import type { Unready } from '#src/agents/agent.ts';
 import type { Warning } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Groundworks, KnownGround } from '#src/resources/node/local-types.ts';
 import { type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
 
-export interface CopyTrackerDeps {
+export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly boot: string;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
-  readonly membership: () => Membership;
   /** The DRBD resources of cluster.xml. */
   readonly known: () => readonly (KnownGround & { readonly name: string })[];
   readonly unready: Groundworks['unready'];
   readonly tell: Tell;
   /** Resolves at the next change of the ledger, or after so long. */
   readonly nextChange: (longest: Millis) => Promise<void>;
-  readonly clock: Clock;
 }
 
 export interface CopyTracker {

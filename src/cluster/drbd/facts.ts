@@ -1,13 +1,13 @@
 /** Gathers the facts for decision.ts when DRBD has lost a peer: from the kernel, the ledger, and the peer's power. */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
-import type { Clock, DrbdResource, Millis } from '#src/host/ports.ts';
+import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -15,11 +15,8 @@ import type { DrbdFacts } from './decision.ts';
 import type { DrbdNote } from './notes.ts';
 import { connectionTo } from './peer.ts';
 
-export interface DrbdFactsDeps {
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
+export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly quorum: () => QuorumVerdict;
-  readonly clock: Clock;
   /** When the resource's last connection was made, monotonic ms; undefined when this daemon has seen none. */
   readonly connectedSince: (resource: string) => Millis | undefined;
   /** Whether cluster.xml has the resource: only then does a peer's watchdog guard it. */

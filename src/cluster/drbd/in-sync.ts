@@ -2,16 +2,16 @@
  * Remembers when each resource was last seen in step with its peer, also over a loss of power: whoever has to decide
  * which of two copies counts needs to know how old this one may be.
  */
-import type { Cancel, Clock, Files, Log, Millis } from '#src/host/ports.ts';
 
-export interface InSyncDeps {
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Cancel, Files, Millis } from '#src/host/ports.ts';
+
+export interface InSyncDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly files: Files;
   /** File in the state folder; undefined where nothing is stored. */
   readonly path: string | undefined;
   /** Resources of cluster.xml that are in step with their peers now. */
   readonly now: () => readonly string[];
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface InSync {

@@ -4,10 +4,10 @@
  * stored in the ledger before DRBD acts on it, so that the other copy is never used again without a resync.
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import { type Clock, type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
+import { type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { timeText } from './copy-rules.ts';
@@ -15,7 +15,7 @@ import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
 import { findDrbdPeer } from './peer.ts';
 
-export interface UseDataDeps {
+export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   readonly drbd: Drbd | undefined;
@@ -24,8 +24,6 @@ export interface UseDataDeps {
   readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
   readonly quorum: () => QuorumVerdict;
   readonly lastInSync: (resource: string) => Millis | undefined;
-  readonly emit: (event: EventFields) => void;
-  readonly clock: Clock;
 }
 
 export interface UseData {

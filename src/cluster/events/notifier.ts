@@ -7,18 +7,17 @@
  */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { EventScope } from '#src/conditions/events/catalogue.ts';
-import type { ClusterConfig, NotifyConfig } from '#src/config/model.ts';
+import type { NotifyConfig } from '#src/config/model.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
 import { bodyOf, environmentOf, matches, type Notification, shownTarget } from './notification.ts';
 
-export interface NotifierDeps {
+export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly nodeName: string;
-  readonly config: () => ClusterConfig;
   readonly isCoordinator: () => boolean;
   readonly events: Pick<EventLog, 'onEvent'>;
-  readonly emit: (event: EventFields) => void;
   readonly ports: {
     readonly clock: Clock;
     readonly commands: Commands;

@@ -1,8 +1,8 @@
 /** Checks now and then whether other nodes' fence devices answer, and how fast, to know of a broken one in time. */
 
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
-import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
+import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { checkDevice, type DeviceCheck } from '#src/fencing/agents/device-check.ts';
@@ -42,9 +42,8 @@ export interface DeviceWatch {
   stop(): void;
 }
 
-export interface DeviceWatchDeps {
+export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts;
   /** Whether the node is being fenced: a check would only take a session of its BMC away. */
@@ -53,7 +52,6 @@ export interface DeviceWatchDeps {
   readonly alive: (node: NodeId) => string | undefined;
   /** Device faults that the daemon before this one told the cluster. */
   readonly told: () => readonly DeviceFault[];
-  readonly emit: (event: EventFields) => void;
   /** Called when the faults have changed, or are known for the first time. */
   readonly changed: () => void;
 }

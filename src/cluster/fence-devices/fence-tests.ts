@@ -7,25 +7,23 @@ import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { FenceQuestion } from '#src/cluster/base/member-questions.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { AgentPorts } from '#src/fencing/agents/answer.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/device-test.ts';
 import type { KnownIdentity } from '#src/fencing/agents/identity.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import { fenceTestResult, type TestsFrom } from './fence-test-report.ts';
 import { type OwnIdentity, ownIdentity } from './own-identity.ts';
 
-export interface FenceTestsDeps {
+export interface FenceTestsDeps extends Pick<NodeContext, 'config' | 'membership' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly rpc: () => Pick<ClusterRpc, 'forward' | 'ask'>;
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts & { readonly files: Pick<Files, 'read' | 'stat'> };
@@ -33,7 +31,6 @@ export interface FenceTestsDeps {
   readonly dmiFolder: string | undefined;
   /** Takes what this node has found out about the devices of another one. */
   readonly tried: (node: string, tests: readonly DeviceTest[]) => void;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface FenceTests {
@@ -56,7 +53,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   }
 
   function nameOf(id: NodeId): string {
-    return deps.config().nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nameOfNode(deps.config().nodes, id);
   }
 
   function longest(node: NodeConfig): Millis {

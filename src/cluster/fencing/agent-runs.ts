@@ -4,10 +4,9 @@
  * back.
  */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { confirmedCommands } from './confirmed-commands.ts';
 import { createFenceHelper, type FenceHelper, type FenceHelperDeps } from './helper.ts';
 
@@ -30,12 +29,9 @@ export interface FenceAgentRunsDeps extends FenceHelperDeps {
   readonly clock: Clock;
 }
 
-export interface FenceAgentRunsParts {
+export interface FenceAgentRunsParts extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly node: Pick<NodeDeps, 'self' | 'ports' | 'log' | 'events' | 'catalog'>;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly liveness: FenceHelperDeps['liveness'];
-  readonly clock: Clock;
 }
 
 export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {

@@ -5,9 +5,9 @@
  * result counts only in the view for which it was begun: when that ends, the jobs are cancelled and their results void.
  */
 
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type FenceRecord, fenceId, fenceKey, isOpen, readFence } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type {
   Comeback,
@@ -20,7 +20,7 @@ import type {
 } from '#src/fencing/fence-types.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
@@ -29,9 +29,8 @@ import { restoreAll } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
 
-export interface FenceControllerDeps {
+export interface FenceControllerDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   readonly epoch: Epoch;
   readonly ledger: Ledger;
   /** Why this view may not fence; undefined when it may. */
@@ -61,8 +60,6 @@ export interface FenceControllerDeps {
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host was asked just now, and did not answer. */
   readonly isHostSilent?: (node: NodeId) => boolean;
-  readonly clock: Clock;
-  readonly emit: (event: EventFields) => void;
   /** Called with the change that records the proof, in the same turn: what follows is stored in the same batch. */
   readonly fenced: (node: NodeId, why: string) => void;
   /** How long a fenced node stays off for the sake of the takeover; not at all, unless given. */

@@ -4,10 +4,11 @@
  * operator's confirmation that it is down, or the end of the view, ends the attempt.
  */
 
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { fenceKey, readFence } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
@@ -19,9 +20,8 @@ import type { Reply, Request } from '#src/wire/frames.ts';
 
 type FenceOrder = Extract<Request, { type: 'fence' }>;
 
-export interface FenceHelperDeps {
+export interface FenceHelperDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   readonly agreement: () => Agreement;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
@@ -29,7 +29,6 @@ export interface FenceHelperDeps {
   readonly restarting: () => boolean;
   readonly ports: FencerPorts;
   readonly liveness: (node: NodeId) => Liveness;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface FenceHelper {
@@ -115,7 +114,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
         const reason = await powerOnOnce(request, order.method, deps.ports, new AbortController().signal);
         return { ...nothing(order), ok: reason === undefined, reason: reason ?? '' };
       }
-      const by = nodes.find(({ id }) => id === from.id)?.name ?? `node ${from.id}`;
+      const by = nameOfNode(nodes, from.id);
       const result = await turnOff(node, request, by);
       if (result.kind === 'failed') return { ...nothing(order), ok: false, ...failureOf(result) };
       const { method, evidence, verified, powerOn, agentMs, shotMs } = result;

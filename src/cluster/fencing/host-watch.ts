@@ -2,11 +2,13 @@
  * Asks the hosts of missing nodes by ping. One that answers has power: its daemon is gone or stands still, or
  * its datagrams get lost. An answer voids a report that the host is off (liveness.ts); silence proves nothing.
  */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { isLoopback } from '#src/config/address-meanings.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
-import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface HostWatch {
@@ -20,13 +22,11 @@ export interface HostWatch {
   stop(): void;
 }
 
-export interface HostWatchDeps {
+export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   /** Whether the node is not heard, and something waits for it or for its end. */
   readonly isMissed: (node: NodeId) => boolean;
   readonly commands: Commands;
-  readonly clock: Clock;
 }
 
 const ASK_EVERY: Millis = 5_000;

@@ -2,9 +2,11 @@
  * Checks whether a node is still alive after its fence device has reported it off. Any response of the host voids that
  * report. Silence proves nothing; it only leaves the report standing.
  */
-import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { Liveness } from '#src/fencing/fence-types.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -17,16 +19,14 @@ export interface LivenessChecks {
   stop(): void;
 }
 
-export interface LivenessDeps {
+export interface LivenessDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   readonly peer: (node: NodeId) => PeerView | undefined;
   /** Whether the node is late or dead and may have to be fenced. */
   readonly isSuspect: (node: NodeId) => boolean;
   readonly ping: HostWatch['ask'];
   /** Called with devices that have kept reporting "off" while the node responded. */
   readonly contradicted: (node: NodeConfig, devices: readonly FenceDevice[], evidence: string) => void;
-  readonly clock: Clock;
 }
 
 const PING_EVERY: Millis = 1_000;

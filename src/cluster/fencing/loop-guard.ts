@@ -4,28 +4,22 @@
  */
 
 import { endsWhen, type Wait } from '#src/api/types/status.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type FenceLoop, findLoop, type LetIn, letIn, loopLimit, loopText } from './fence-loop.ts';
 
-export interface LoopGuardDeps {
+export interface LoopGuardDeps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   /** Whether the active view may fence and start, with the witness's vote where there is one. */
   readonly quorate: () => boolean;
-  readonly nodeName: (id: NodeId) => string;
   readonly clock: Pick<Clock, 'wall'>;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface LoopGuard {

@@ -1,9 +1,9 @@
 /** Tries the ping targets now and then, so that one that never answers is known before two nodes lose each other. */
 
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
-import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
 
 export interface PingWatch {
   start(): void;
@@ -13,11 +13,8 @@ export interface PingWatch {
   stop(): void;
 }
 
-export interface PingWatchDeps {
-  readonly config: () => ClusterConfig;
+export interface PingWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
   readonly commands: Commands;
-  readonly clock: Clock;
-  readonly emit: (event: EventFields) => void;
 }
 
 /** Interval of the checks: a loss must be judged by recent answers. */

@@ -1,20 +1,19 @@
 /** Powers on fenced nodes whose coordinator did not live to do it. The ledger says which, and by which method. */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { type FenceRecord, fenceKey, fenceRecords } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-export interface RestoringDeps {
-  readonly config: () => ClusterConfig;
+export interface RestoringDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly ledger: Ledger;
   /** Resolves when no fence agent of an earlier view runs any more. */
   readonly agentsGone: Promise<void>;
   /** Powers a fenced node on again with that method. Resolves with the reason when that fails. */
   readonly powerOn: (request: RoundRequest, method: string) => Promise<string | undefined>;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
-  readonly emit: (event: EventFields) => void;
   readonly isFenced: (node: NodeId) => boolean;
   /** Whether the view has ended. */
   readonly over: () => boolean;

@@ -6,21 +6,21 @@
  */
 
 import type { Wait } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, FenceDevice, NodeConfig } from '#src/config/model.ts';
+import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { Power } from '#src/fencing/power-look.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
-export interface PowerUpDeps {
+export interface PowerUpDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
   readonly self: NodeId;
-  readonly config: () => ClusterConfig;
   readonly ledger: () => Ledger;
   /** Decision on the next view, with what it waits for; see Membership.waiting. */
   readonly decision: () => ProposalDecision;
@@ -38,8 +38,6 @@ export interface PowerUpDeps {
   ) => Promise<Power>;
   /** Powers the node on with that fence method. Resolves with the reason when that fails. Never rejects. */
   readonly powerOn: (node: NodeConfig, method: string) => Promise<string | undefined>;
-  readonly emit: (event: EventFields) => void;
-  readonly clock: Clock;
 }
 
 export interface PowerUp {

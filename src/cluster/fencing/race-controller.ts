@@ -1,4 +1,6 @@
 /** The race of two nodes for the fence device, during one view: when this node may shoot the other one. */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
@@ -11,7 +13,7 @@ import {
   untilOthersTurnIsOver,
   untilTurn,
 } from '#src/fencing/race.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Delay } from './controller.ts';
@@ -20,10 +22,9 @@ import { inSeconds } from './messages.ts';
 import { findUnfed, type PeerWatchdogDeps } from './peer-watchdog.ts';
 import { type LossTimes, paceOf, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
 
-export interface RaceControllerDeps {
+export interface RaceControllerDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly self: NodeId;
   readonly peer: NodeId;
-  readonly config: () => ClusterConfig;
   readonly ledger: Ledger;
   readonly ledgerBeforeDoubt: Ledger | undefined;
   readonly knowsLittle: boolean;
@@ -42,7 +43,6 @@ export interface RaceControllerDeps {
   readonly cutOff: () => Promise<CutOff>;
   /** Further check that may forbid the first shot. */
   readonly permit: FenceRequest['permit'];
-  readonly clock: Clock;
 }
 
 export interface RaceController {

@@ -10,27 +10,24 @@
  * Fence devices of the node are used meanwhile; whichever is first proves it.
  */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   countedOn,
   fencesItself,
   resetWithin,
   type WatchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { FenceController } from './controller.ts';
 
-export interface SelfFenceTimeoutsDeps {
+export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly self: NodeId;
   readonly view: View;
-  readonly config: () => ClusterConfig;
   readonly ledger: Ledger;
   readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
   /** How long the member has not echoed the node; undefined when it does not say. */
   readonly echoAge: (member: Member, node: NodeId) => Promise<Millis | undefined>;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
 }
 
 interface Silence {

@@ -8,6 +8,7 @@ import { confirmDown, picket, startDaemon } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { isOnThisHost } from '#src/config/address-meanings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
@@ -183,5 +184,5 @@ function bothWays(self: NodeId, id: NodeId, config: Sight['config']): Advice {
 }
 
 function nameOf(id: NodeId, { nodes }: Sight['config']): string {
-  return nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  return nameOfNode(nodes, id);
 }

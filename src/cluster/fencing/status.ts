@@ -6,6 +6,7 @@ import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluste
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -152,5 +153,5 @@ export function times(count: number): string {
 }
 
 function nameOf(config: ClusterConfig, id: NodeId): string {
-  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  return nameOfNode(config.nodes, id);
 }

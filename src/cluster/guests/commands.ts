@@ -7,6 +7,7 @@
 import type { GuestAddCommand, GuestControl, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   type FenceQuestion,
   type GuestQuestion,
@@ -16,10 +17,8 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { asFindings } from '#src/preflight/guests/as-findings.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
@@ -29,11 +28,11 @@ import { checkHost } from '#src/preflight/guests/host-check.ts';
 import { definedBy, judge, type NodeFits, type NodeGuests } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
-export interface GuestCommandsDeps extends Pick<AddingDeps, 'configManager' | 'agents'> {
+export interface GuestCommandsDeps
+  extends Pick<AddingDeps, 'configManager' | 'agents'>,
+    Pick<NodeContext, 'config' | 'membership'> {
   readonly self: NodeId;
   readonly node: Pick<NodeDeps, 'checkHost'>;
-  readonly config: () => ClusterConfig;
-  readonly membership: () => Membership;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   /** Fence tests: they answer the members' other questions. */
   readonly tests: () => Pick<FenceTests, 'answer'>;

@@ -5,7 +5,7 @@
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import { type Cancel, errorMessage, type Millis } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { libvirtFiles, libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -111,7 +111,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     try {
       return await syncGuest(context, booted);
     } catch (error) {
-      const outdated = `cannot synchronize its state: ${error instanceof Error ? error.message : String(error)}`;
+      const outdated = `cannot synchronize its state: ${errorMessage(error)}`;
       return { outdated, problems: [outdated] };
     }
   }

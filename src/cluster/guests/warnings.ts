@@ -1,11 +1,11 @@
 /** Warns in status for as long as a guest would lose state, or could not start, if it moved. */
 import type { Warning } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -17,9 +17,7 @@ import type { SyncContext } from './sync-context.ts';
 import type { SyncResult } from './sync-guest.ts';
 import type { SynchronizerDeps } from './synchronizer.ts';
 
-export interface GuestWarningsDeps {
-  readonly config: () => ClusterConfig;
-  readonly nodeName: (id: NodeId) => string;
+export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
   /** Sets a standing warning of this node, or clears it. */
   readonly warn: (about: string, warning: Warning | undefined) => void;
 }

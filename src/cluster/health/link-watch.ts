@@ -1,16 +1,16 @@
 /** Tells of links that go down and come up, and names the fault, once it has lasted for two looks a keepalive apart. */
 
 import type { Warning } from '#src/api/types/status.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { advise } from '#src/conditions/advise.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { linkAdvice } from './link-advice.ts';
 import { type LinkFault, linkFaults } from './link-faults.ts';
 
-export interface LinkWatchDeps {
+export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
   readonly self: NodeId;
   readonly links: () => readonly string[];
   readonly peers: () => readonly PeerView[];
@@ -18,12 +18,9 @@ export interface LinkWatchDeps {
   readonly unbound: () => ReadonlyMap<number, string>;
   /** See LinkFaultInput. */
   readonly carrier: (link: number) => boolean | undefined;
-  readonly nodeName: (id: NodeId) => string;
   /** IP address of a node on that link. */
   readonly address: (id: NodeId, link: number) => string;
   readonly every: () => Millis;
-  readonly emit: (event: EventFields) => void;
-  readonly clock: Clock;
 }
 
 export interface LinkWatch {

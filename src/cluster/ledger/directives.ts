@@ -6,6 +6,7 @@
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Restricts, Submit } from './directive-effects.ts';
@@ -106,7 +107,7 @@ export function createDirectives({ config, ledger, submit, changed }: Directives
     standbyText(node) {
       const word = standby(node);
       if (word === undefined) return undefined;
-      const name = config().nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+      const name = nameOfNode(config().nodes, node);
       const until = get(standbyKey(node)) === undefined ? ' until it has rebooted' : '';
       return `in standby${until}${byWhom(word)} (picket online ${name})`;
     },

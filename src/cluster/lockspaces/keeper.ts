@@ -2,17 +2,16 @@
  * The lockspaces of this node: tells the coordinator which its kernel has, who wants to join or leave, and has the kernel do what the
  * coordinator says. One order at a time, and only from the coordinator of the active view.
  */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import {
   type Cancel,
-  type Clock,
   type Files,
   HostError,
   type LockManager,
   type LockspaceEvent,
-  type Log,
   type Millis,
 } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -21,11 +20,10 @@ import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } f
 import type { LockspaceAnswer, LockspaceOrder } from './orders.ts';
 import type { Lockspace } from './plan.ts';
 
-export interface LockspaceKeeperDeps {
+export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly self: NodeId;
   /** Boot id of this host. */
   readonly boot: string;
-  readonly config: () => ClusterConfig;
   /** Whether anything in cluster.xml needs the lock manager. */
   readonly isNeeded: () => boolean;
   readonly lockManager: LockManager;
@@ -36,8 +34,6 @@ export interface LockspaceKeeperDeps {
   readonly confirmed: () => Promise<void> | undefined;
   /** Called when somebody here joins or leaves. */
   readonly changed: () => void;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface LockspaceKeeper {

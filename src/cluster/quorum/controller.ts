@@ -4,12 +4,11 @@
  */
 
 import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
 import type {
@@ -19,12 +18,10 @@ import type {
   Datagrams,
   Files,
   Kernel,
-  Log,
   Random,
   Watchdogs,
 } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
@@ -40,15 +37,13 @@ import {
 import { createWatchdogNotes } from './watchdog-note.ts';
 import { supportOf } from './watchdog-policy.ts';
 
-export interface QuorumControllerDeps {
+export interface QuorumControllerDeps
+  extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
   readonly self: Member;
-  readonly config: () => ClusterConfig;
   readonly keys: ClusterKeys;
-  readonly membership: () => Membership;
   readonly local: LocalServices;
   /** See NodeLockspaces. */
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
-  readonly nodeName: (id: NodeId) => string;
   readonly ports: {
     readonly clock: Clock;
     readonly datagrams: Datagrams;
@@ -60,8 +55,6 @@ export interface QuorumControllerDeps {
   };
   readonly runFolder: string;
   readonly tell: WatchdogControllerDeps['tell'];
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface QuorumController {

@@ -5,16 +5,15 @@
  */
 
 import type { Wait } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { QUORUM_DISSOLVED } from '#src/cluster/base/rgmanager-messages.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
 
-export interface NoQuorumDeps {
-  readonly config: () => ClusterConfig;
+export interface NoQuorumDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   /** Verdict on the active view; not quorate without one. */
   readonly verdict: () => QuorumVerdict;
   readonly hasView: () => boolean;
@@ -27,9 +26,6 @@ export interface NoQuorumDeps {
   /** Whether an operator has the service left alone: then it is, whatever the policy. */
   readonly frozen: (service: string) => boolean;
   readonly local: Pick<LocalServices, 'stop' | 'localState'>;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface NoQuorum {

@@ -4,26 +4,20 @@
  */
 
 import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock, Datagrams, Log, Random } from '#src/host/ports.ts';
+import type { Clock, Datagrams, Random } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
-export interface QuorumWatchDeps {
+export interface QuorumWatchDeps
+  extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
   readonly self: Member;
-  readonly config: () => ClusterConfig;
   readonly keys: ClusterKeys;
-  readonly membership: () => Membership;
-  readonly nodeName: (id: NodeId) => string;
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
 }

@@ -15,7 +15,7 @@
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { Wait } from '#src/api/types/status.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredTerms,
@@ -25,13 +25,11 @@ import {
   watchdogKey,
   watchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import {
   type Cancel,
-  type Clock,
+  errorMessage,
   HostError,
-  type Log,
   type Millis,
   type Watchdog,
   type Watchdogs,
@@ -40,11 +38,10 @@ import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
 import { isFresh, judgeFeeding } from './watchdog-policy.ts';
 
-export interface WatchdogControllerDeps {
+export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   readonly self: NodeId;
   /** Boot id of the kernel. */
   readonly boot: string;
-  readonly config: () => ClusterConfig;
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   /** When this node sent the last heartbeat that a majority has echoed, see watchdog-policy.ts. */
@@ -61,9 +58,6 @@ export interface WatchdogControllerDeps {
   /** Epoch of the active view; undefined while there is none. */
   readonly epoch: () => Epoch | undefined;
   readonly tell: Tell;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly emit: (event: EventFields) => void;
 }
 
 export interface WatchdogController {
@@ -218,7 +212,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       // Its timer goes on, and a BMC may take the next feeding: the device has to be free to be opened again in time.
       open.close(false);
       openAt = Math.min(openAt, began + open.timeout / FEEDINGS);
-      failed(error instanceof Error ? error.message : String(error));
+      failed(errorMessage(error));
       publisher.follow();
       return;
     }
@@ -366,7 +360,7 @@ function seconds(ms: Millis): string {
 
 /** Why a watchdog can't be opened, with the way out. Pure. */
 function whyNotOpen(device: string, error: unknown): string {
-  const words = error instanceof Error ? error.message : String(error);
+  const words = errorMessage(error);
   const wayOut = error instanceof HostError ? (WAYS_OUT[error.code] ?? '') : '';
   return `the watchdog ${device} can't be armed: ${words}${wayOut}`;
 }

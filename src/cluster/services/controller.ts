@@ -8,11 +8,13 @@
  */
 
 import type { Wait } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Restricts, Submit } from '#src/cluster/ledger/directive-effects.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
@@ -36,8 +38,7 @@ const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {
   disable: 'disabled',
 };
 
-export interface ServiceControllerDeps extends NodeFacts {
-  readonly config: () => ClusterConfig;
+export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;
   readonly perform: Perform;
@@ -62,8 +63,6 @@ export interface ServiceControllerDeps extends NodeFacts {
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
   /** Since when the node passes all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Called when an entry came in force or a doubt was settled. */
   readonly changed: () => void;
 }
@@ -161,7 +160,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   }
 
   function nodeName(id: NodeId): string {
-    return deps.config().nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nameOfNode(deps.config().nodes, id);
   }
 
   function apply(id: string, event: ServiceEvent): StepResult {

@@ -4,12 +4,14 @@
  * own instances: what they are the base of (a mirrored disk) is still of use to the others.
  */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { frozenAbove } from '#src/resources/rules/dependents.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
@@ -18,17 +20,15 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { disableWhenClean, needsCleaning } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
 
-export interface DrainDeps {
+export interface DrainDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly services: Pick<
     ServiceController,
     'entry' | 'move' | 'moveRanks' | 'unplaced' | 'companions' | 'evaluate' | 'index'
   >;
   readonly directives: Directives;
-  readonly config: () => ClusterConfig;
   /** Why no service may start now; undefined when starts are allowed. */
   readonly startsBlocked: () => string | undefined;
   readonly members: ReadonlySet<NodeId>;
-  readonly clock: Clock;
 }
 
 /** Services that are left on a node in standby. */
@@ -84,7 +84,7 @@ export function createDrain(deps: DrainDeps): Drain {
   }
 
   function nameOf(node: NodeId): string {
-    return deps.config().nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+    return nameOfNode(deps.config().nodes, node);
   }
 
   /** Services in the order in which they leave: those that start first leave last. */

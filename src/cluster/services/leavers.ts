@@ -8,6 +8,7 @@ import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -24,7 +25,7 @@ export interface Stuck {
 
 /** Services that only this node can run now, as what they stand on is not current elsewhere: they keep it here. */
 export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }: Known): readonly Stuck[] {
-  const name = nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+  const name = nameOfNode(nodes, node);
   if (standbyDirective(ledger, node)?.stop === true) return [];
   return services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);

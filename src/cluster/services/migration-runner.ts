@@ -4,7 +4,8 @@
  */
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
-import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
@@ -18,16 +19,13 @@ export type Perform = (
   target?: NodeId,
 ) => Promise<Performed>;
 
-export interface MigrationRunnerDeps {
+export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
   readonly members: ReadonlySet<NodeId>;
-  readonly nodeName: (id: NodeId) => string;
   /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
   /** Notes for status what keeps a migration from ending. */
   readonly saidOnTheWay: (service: string, words: string) => void;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface Way {

@@ -4,10 +4,11 @@
  */
 
 import type { MigrationTarget } from '#src/agents/agent.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isChanging } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Cancel, Clock, Log } from '#src/host/ports.ts';
+import type { Cancel } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -19,7 +20,7 @@ import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createPartReports } from './part-reports.ts';
 
-export interface OrderExecutorDeps {
+export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly self: NodeId;
   /** Boot id of the kernel. */
   readonly boot: string;
@@ -39,8 +40,6 @@ export interface OrderExecutorDeps {
   readonly forbidsStart: () => string | undefined;
   /** Why the service may not start with the configuration in use: another one still has a resource of it. */
   readonly heldBack: (service: string) => string | undefined;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface OrderExecutor {

@@ -4,8 +4,9 @@
  * A start waits until no other member may run the service; placement has not checked that for a restart in place.
  */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
-import { type Clock, type Log, pause } from '#src/host/ports.ts';
+import { pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
@@ -16,7 +17,7 @@ import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
 import { createStartBatches } from './start-batches.ts';
 
-export interface OrderRunnerDeps {
+export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
   /** Notes for status what keeps a migration from ending. */
   readonly saidOnTheWay: (service: string, words: string) => void;
@@ -39,9 +40,6 @@ export interface OrderRunnerDeps {
   readonly doubts: readonly Doubt[];
   /** Called when a doubt was settled. */
   readonly settled: () => void;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface OrderRunner {

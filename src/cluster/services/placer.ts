@@ -3,8 +3,10 @@
  * resources/rules/placement.ts; relations between services are resources/rules/relations.ts.
  */
 import type { Unready } from '#src/agents/agent.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';
 import { frozenAbove } from '#src/resources/rules/dependents.ts';
@@ -54,16 +56,13 @@ export interface NodeFacts {
   readonly unhealthy: (node: NodeId, check: string) => Unhealthy | undefined;
 }
 
-export interface PlacingDeps extends NodeFacts {
-  readonly config: () => ClusterConfig;
+export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly index: () => ServiceIndex;
   /** Why no service may start; undefined when one may. `inPlace`: on its last node, as a lock and lost nodes allow. */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** Why this service may not start now: a member may still run it, or a new configuration holds it back. */
   readonly doubtAbout: (service: string) => string | undefined;
   readonly apply: (service: string, event: ServiceEvent) => void;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface RankOptions {
@@ -103,7 +102,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
   const hopeless = new Set<string>();
 
   function nodeName(id: NodeId): string {
-    return deps.nodes().find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nameOfNode(deps.nodes(), id);
   }
 
   function placementNode(

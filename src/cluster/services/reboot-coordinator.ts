@@ -3,20 +3,19 @@
  * the others would lose their quorum with it. Each wait has an end: then the reboot fails, and the directive says why.
  */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { failing, isToReboot, type Reboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { remains } from './directive-messages.ts';
 import type { Drain, Left } from './drain.ts';
 
-export interface RebootCoordinatorDeps {
+export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly view: View;
-  readonly config: () => ClusterConfig;
   readonly quorum: () => QuorumVerdict;
   /** Whether the witness would give its vote to those who stay. */
   readonly witnessed: () => boolean;
@@ -24,8 +23,6 @@ export interface RebootCoordinatorDeps {
   readonly drain: Pick<Drain, 'left'>;
   /** Members that are leaving. */
   readonly leaving: () => ReadonlySet<NodeId>;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
 }
 
 export interface RebootCoordinator {

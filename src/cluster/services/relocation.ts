@@ -5,8 +5,9 @@
  */
 
 import type { Wait } from '#src/api/types/status.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { frozenAbove, mustMakeWay, stopWaves } from '#src/resources/rules/dependents.ts';
@@ -26,8 +27,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { pausedUntil } from '#src/resources/unsteady.ts';
 import type { NodeFacts, RankOptions } from './placer.ts';
 
-export interface MovingDeps extends NodeFacts {
-  readonly config: () => ClusterConfig;
+export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly index: () => ServiceIndex;
   /** Why no service may start now: then nothing moves that could stay. */
   readonly startsBlocked: () => string | undefined;
@@ -40,8 +40,6 @@ export interface MovingDeps extends NodeFacts {
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   readonly apply: (service: string, event: ServiceEvent) => void;
-  readonly nodeName: (id: NodeId) => string;
-  readonly clock: Clock;
 }
 
 export interface Relocation {

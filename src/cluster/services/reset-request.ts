@@ -1,18 +1,17 @@
 /** Asks, on the host that it is about, for the reset that alone mends it: once in each view, and until somebody can carry it out. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { directive, rebootKey } from '#src/cluster/ledger/directive-records.ts';
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 
-export interface ResetRequestDeps {
+export interface ResetRequestDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly self: { readonly id: NodeId };
   readonly membership: () => Pick<Membership, 'agreement'>;
   /** Has the coordinator record that this host is to be reset. Never rejects. */
   readonly ask: (why: string) => Promise<CommandResult>;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export interface ResetRequest {

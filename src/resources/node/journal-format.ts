@@ -1,5 +1,5 @@
 /** Format of the file operations.json in the run folder, and its reader, which checks every field. */
-import type { Millis, ProcessId } from '#src/host/ports.ts';
+import { errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 
 export interface NotedOperation {
   /** Unique; also the mark of everything the operation starts. */
@@ -36,7 +36,7 @@ export function parseJournal(data: Uint8Array | undefined): Journal | string | u
   try {
     value = JSON.parse(new TextDecoder().decode(data));
   } catch (error) {
-    return `not JSON: ${error instanceof Error ? error.message : String(error)}`;
+    return `not JSON: ${errorMessage(error)}`;
   }
   if (isJournal(value)) return value;
   const version = isRecord(value) ? value['version'] : undefined;

@@ -2,7 +2,14 @@
  * Notes on disk which operations are in progress on this node, and which services were started in this boot, so that a
  * daemon that comes back after a crash can end what its predecessor had begun. One write serves all that wait for it.
  */
-import type { Cancel, Clock, Files, Log, ProcessId } from '#src/host/ports.ts';
+import {
+  type Cancel,
+  type Clock,
+  errorMessage,
+  type Files,
+  type Log,
+  type ProcessId,
+} from '#src/host/ports.ts';
 import { type Journal, type NotedOperation, parseJournal } from './journal-format.ts';
 
 /** Delay after which notes that nobody waits for (groups, ends of operations) are written together. */
@@ -83,10 +90,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
       waiting = [];
       lazy?.();
       lazy = undefined;
-      problem = await files.writeDurably(path, encode(), 0o600).then(
-        () => undefined,
-        (error: unknown) => (error instanceof Error ? error.message : String(error)),
-      );
+      problem = await files.writeDurably(path, encode(), 0o600).then(() => undefined, errorMessage);
       for (const resolve of batch) resolve(problem);
     }
   }

@@ -1,7 +1,7 @@
 /** Carries out an order to a service on this node: checks it, notes it in the journal, keeps the resulting state. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { ProcessId } from '#src/host/ports.ts';
+import { errorMessage, type ProcessId } from '#src/host/ports.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import { createChanger, isTouched } from './config-change.ts';
 import type { NotedOperation } from './journal-format.ts';
@@ -131,7 +131,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
           return await mend(service, order, problem);
       }
     } catch (error) {
-      const reason = `internal error: ${error instanceof Error ? error.message : String(error)}`;
+      const reason = `internal error: ${errorMessage(error)}`;
       log.error({ service: service.id, order: order.kind, reason }, 'an order met an error of Picket itself');
       // The answer to these orders is not taken for a failure of the service, so the failure is reported here.
       if (order.kind === 'mend' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);

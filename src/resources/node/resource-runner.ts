@@ -10,7 +10,7 @@ import type {
   Unready,
 } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { Clock, Millis, ProcessId } from '#src/host/ports.ts';
+import { type Clock, errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
 import type { Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';
@@ -166,7 +166,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     try {
       return await within(clock, timeout + OVERDUE_MS, job, overdue);
     } catch (error) {
-      return failure(wordsOf(error), true);
+      return failure(errorMessage(error), true);
     }
   }
 
@@ -180,7 +180,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     const job = call(operation(service, resource, timeout, never)) ?? Promise.resolve(NOTHING);
     const overdue = (): OperationResult =>
       failure(`${resource.id} was not made ready within ${seconds(timeout)}`, true);
-    return within(clock, timeout, job, overdue).catch((error: unknown) => failure(wordsOf(error), true));
+    return within(clock, timeout, job, overdue).catch((error: unknown) => failure(errorMessage(error), true));
   }
 
   function remember(service: string, job: Promise<unknown>): void {
@@ -243,7 +243,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const unclear = (why: string): Unready => ({ start: why, move: why });
       const overdue = (): Unready =>
         unclear(`${resource.id} did not tell its state within ${seconds(LOOK_MS)}`);
-      return within(clock, LOOK_MS, job, overdue).catch((error: unknown) => unclear(wordsOf(error)));
+      return within(clock, LOOK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
     },
     prepare: async (resource, work) => {
       const migration = deps.registry.find(resource.type)?.migration;
@@ -279,7 +279,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         if (result.needsReset === true && !passive) deps.needsReset?.(result.reason);
         return result;
       } catch (error) {
-        return unknown(wordsOf(error));
+        return unknown(errorMessage(error));
       }
     },
     objection: async (service, resource) => {
@@ -317,8 +317,4 @@ function unknown(reason: string): MonitorResult {
 
 function seconds(duration: Millis): string {
   return `${Math.round(duration / 100) / 10} s`;
-}
-
-function wordsOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

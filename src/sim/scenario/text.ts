@@ -4,7 +4,7 @@
  */
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 import type { Action, Simulation } from '#src/sim/action.ts';
 import { readAction, writeAction } from './action-text.ts';
 import { type Check, readCheck, writeCheck } from './checks.ts';
@@ -125,7 +125,7 @@ function configOf(xml: string, file: string, line: number, cluster: string): Clu
   try {
     return readSimulationConfig(xml, cluster === INLINE ? `${file} (cluster)` : `clusters/${cluster}`).config;
   } catch (error) {
-    throw new ScenarioError(file, line, error instanceof Error ? error.message : String(error));
+    throw new ScenarioError(file, line, errorMessage(error));
   }
 }
 

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createClock } from '#src/host/clock.ts';
-import type { Host, Random } from '#src/host/ports.ts';
+import { errorMessage, type Host, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { cutPower, processesOf } from './power.ts';
 
@@ -92,7 +92,7 @@ async function main(): Promise<number> {
       process.stdout.write(`${line}\n`),
     );
   } catch (error) {
-    process.stderr.write(`Failed: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`Failed: ${errorMessage(error)}\n`);
     return 1;
   }
 }

@@ -11,7 +11,7 @@ import { loadConfig } from '#src/config/load.ts';
 import { formatProblem } from '#src/config/report.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Shell } from '#src/host/ports.ts';
-import { checkPorts, problemsHere } from '../check-host.ts';
+import { problemsHere } from '../check-host.ts';
 import { guestAddCommand } from '../guest-commands.ts';
 import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
@@ -126,11 +126,7 @@ async function tellWhatLacks(
   const file = 'cluster.xml';
   const { config, fencePlaces } = loadConfig(text, file, agents);
   if (config === undefined || fencePlaces === undefined) return;
-  const here = await problemsHere(
-    { text, file, config, fencePlaces },
-    await checkPorts(createFiles()),
-    false,
-  );
+  const here = await problemsHere({ text, file, config, fencePlaces }, createFiles(), false);
   const others = client === undefined ? [] : (await client.configCheck(text, file)).nodes;
   for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
     for (const problem of problems ?? []) {

@@ -1,0 +1,21 @@
+/** The services that the parts of a node have in common. Each part picks the ones that it needs. */
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { Clock, Log } from '#src/host/ports.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { ClusterRpc } from './cluster-rpc.ts';
+import type { EventFields } from './event-log.ts';
+
+export interface NodeContext {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The active configuration. It changes while the daemon runs. */
+  readonly config: () => ClusterConfig;
+  /** Membership and RPC call back into the parts, so a part must not use them while it is being constructed. */
+  readonly membership: () => Membership;
+  readonly rpc: () => ClusterRpc;
+  readonly nodeName: (id: NodeId) => string;
+  readonly emit: (event: EventFields) => void;
+  /** Resolves at the next change of the ledger, or after one keepalive interval. */
+  readonly nextChange: () => Promise<void>;
+}

@@ -1,0 +1,279 @@
+/** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
+import type { StatusDocument, Warning } from '#src/api/types/status.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { ledgerInForce } from '#src/membership/ledger.ts';
+import { Membership } from '#src/membership/membership.ts';
+import type { MembershipDelegate } from '#src/membership/membership-types.ts';
+import type { Member } from '#src/membership/types.ts';
+import type { LocalEvent } from '#src/resources/node/local-types.ts';
+import { whyBarred } from './admission-checks.ts';
+import type { NodeContext } from './base/context.ts';
+import {
+  DOCTOR_QUESTION,
+  LOCKSPACES_QUESTION,
+  type MemberQuestion,
+  REPORT_QUESTION,
+  USE_DATA_QUESTION,
+} from './base/member-questions.ts';
+import type { NodeDeps } from './base/node-deps.ts';
+import { createChanges } from './changes.ts';
+import { type ClusterRpcDeps, createClusterRpc } from './cluster-rpc.ts';
+import { createDirectiveCommands } from './commands/directive-commands.ts';
+import { createNodeCommands } from './commands/node-commands.ts';
+import { createConfigManager } from './config/manager.ts';
+import type { Coordinator } from './coordinator/coordinator.ts';
+import { createDeparture } from './departure.ts';
+import { guardDrbd } from './drbd/start-guard.ts';
+import { localEvent } from './events/local-events.ts';
+import { fenceAgentRunsOf } from './fencing/agent-runs.ts';
+import { createFenceTimes } from './fencing/fence-times.ts';
+import { isEchoWithheld } from './fencing/withheld-echoes.ts';
+import { guardGuests } from './guests/guarded-agents.ts';
+import { createGuestManager } from './guests/manager.ts';
+import type { LockspaceOrder } from './lockspaces/orders.ts';
+import { membershipConfig } from './membership-config.ts';
+import { createWatches } from './monitors.ts';
+import { createNodeDoctor } from './node-doctor.ts';
+import { createNodeDrbd } from './node-drbd.ts';
+import { createNodeLockspaces } from './node-lockspaces.ts';
+import { createNodeServices } from './node-services.ts';
+import { createNodeStrays } from './node-strays.ts';
+import type { NodeParts } from './parts.ts';
+import { createQuorumController, quorumDelegate } from './quorum/controller.ts';
+import { createMaintenance } from './reload.ts';
+import { createReportDesk } from './report/desk.ts';
+import { createOrderExecutor } from './services/order-executor.ts';
+import { createRunningMigrations, migrationTarget } from './services/running-migrations.ts';
+
+/** The state and the reactions that the node itself provides. */
+export interface NodeHooks {
+  readonly membership: Required<
+    Pick<
+      MembershipDelegate,
+      'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerSaysAgain'
+    >
+  >;
+  readonly coordinator: () => Coordinator | undefined;
+  readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
+  readonly forwarded: ClusterRpcDeps['command'];
+  readonly status: () => StatusDocument;
+  readonly warn: (about: string, warning: string | Warning | undefined) => void;
+  readonly warnings: () => Iterable<Warning>;
+}
+
+export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
+  const { incarnation, log, runFolder } = node;
+  const { id } = node.self;
+  const self: Member = { id, incarnation };
+  const ports = { ...node.ports, log };
+  const { clock } = ports;
+  const changes = createChanges(clock);
+  const config = (): ClusterConfig => configManager.managed;
+  const context: NodeContext = {
+    clock,
+    log,
+    config,
+    membership: () => membership,
+    rpc: () => rpc,
+    nodeName: (nodeId) => nameOfNode(config().nodes, nodeId),
+    emit: (event) => node.events.emit(event),
+    nextChange: () => changes.next(config().heartbeat.keepalive),
+  };
+  const shared = {
+    ...context,
+    node,
+    coordinator: hooks.coordinator,
+    leaving: (): boolean => departure.leaving,
+    lockspaces: (): NodeParts['lockspaces'] => lockspaces,
+    operators: (): NodeParts['operators'] => operators,
+    orderExecutor: (): NodeParts['orderExecutor'] => orderExecutor,
+    hosts: (): NodeParts['watches']['hosts'] => watches.hosts,
+  };
+
+  const configManager = createConfigManager({ ...shared, use: hooks.configChanged });
+  const agents = guardDrbd(
+    guardGuests(node, () => guests.care),
+    () => drbd,
+  );
+  const local = createNodeServices({ ...node, agents }, configManager, context, {
+    reported,
+    mayMend: (service) => orderExecutor.mayMend(service),
+    forbidsGroundwork: () => quorum.forbidsGroundwork(),
+    groundworkChanged: () => watches.readinessChanged(),
+    needsReset: (why) => directives.reboots.needsReset(why),
+  });
+  const membership: Membership = new Membership({
+    self,
+    config: membershipConfig(node.config, id),
+    keys: node.keys,
+    ...(node.makeSealer && { makeSealer: node.makeSealer }),
+    ...(node.readHeartbeat && { readHeartbeat: node.readHeartbeat }),
+    store: node.store,
+    initial: node.initial,
+    ports: node.ports,
+    log,
+    delegate: {
+      ...hooks.membership,
+      ...quorumDelegate(() => quorum),
+      report: () => fences.afterAgents(() => orderExecutor.report()),
+      resumes: () => watches.lifeSign.since() !== undefined,
+      handle: (from, request) => rpc.handle(from, request),
+      toLeave: () => departure.postponed,
+      doubting: () => local.dropQueued(),
+      unanswered: isUnanswered,
+      barred: (peer, as) =>
+        whyBarred(peer, operators, hooks.coordinator(), membership, watches.loops, as) ??
+        (isUnanswered(peer) ? 'its watchdog is to reset it' : undefined),
+    },
+  });
+  const rpc = createClusterRpc({
+    ...shared,
+    self,
+    answer,
+    command: hooks.forwarded,
+    configure: (from, request) => configManager.answer(from, request),
+    fence: (from, order) => fences.answer(from, order),
+    progressed: (key, text) => migrations.told(key, text),
+    guestTold: (key, text) => guests.told(key, text),
+    lockspacesTold: () => lockspaces.told(),
+    deadtime: () => config().heartbeat.deadtime,
+  });
+  const { forward, spread, tell } = rpc;
+  const migrations = createRunningMigrations({ spread, clock });
+  const fenceTimes = createFenceTimes(
+    () => config().nodes,
+    () => ledgerInForce(membership.agreement),
+    () => membership.agreement,
+    clock,
+  );
+  const fences = fenceAgentRunsOf({ ...shared, liveness: (nodeId) => watches.liveness(nodeId) });
+  const orderExecutor = createOrderExecutor({
+    ...context,
+    self: id,
+    boot: incarnation.boot,
+    local,
+    tell,
+    agreement: () => membership.agreement,
+    services: () => config().services.map((service) => service.id),
+    target: (nodeId) => migrationTarget(config(), nodeId),
+    confirmed: () => membership.stallCheck.confirmed(),
+    restarting: () => membership.state === 'restarting',
+    forbidsStart: () =>
+      quorum.forbidsStart() ?? configManager.localConfig.behind() ?? watches.unfence.forbidsStart(),
+    heldBack: (service) => configManager.heldBack(service),
+  });
+  const quorum = createQuorumController({ ...shared, self, keys: node.keys, local, ports, runFolder, tell });
+  const maintenance = createMaintenance({
+    ...shared,
+    configManager,
+    use: (keys) => {
+      membership.useKeys(keys);
+      quorum.useKeys(keys);
+    },
+  });
+  const operators = createNodeCommands({ ...shared, self: id, forward, ports });
+  const directives = createDirectiveCommands({
+    ...shared,
+    self,
+    forward,
+    reboot: node.reboot,
+    loops: () => watches.loops,
+  });
+  const drbd = createNodeDrbd({
+    ...shared,
+    groundwork: local.groundwork,
+    forward,
+    fenceTimes,
+    quorum: () => quorum,
+    watches: () => watches,
+    changeWithin: changes.next,
+  });
+  const lockspaces = createNodeLockspaces({
+    ...shared,
+    changed: changes.wake,
+    recordLeavers: () => departure.recordLeavers(),
+  });
+  const guests = createGuestManager({
+    ...shared,
+    configManager: () => configManager,
+    tests: () => watches.tests,
+    warn: hooks.warn,
+  });
+  const strays = createNodeStrays(node, local, configManager, membership, rpc);
+  const doctor = createNodeDoctor({
+    ...shared,
+    status: hooks.status,
+    configManager,
+    findStrays: strays.scan,
+  });
+  const report = createReportDesk(shared);
+  const departure = createDeparture({
+    ...shared,
+    self: id,
+    local,
+    quorum,
+    recalled: () => directives.reboots.recalled(),
+  });
+  const watches = createWatches({
+    ...shared,
+    self: id,
+    boot: incarnation.boot,
+    copies: drbd.copies,
+    catalog: node.catalog,
+    dmiFolder: node.dmiFolder,
+    events: node.events,
+    runFolder,
+    strays,
+    ports,
+    redact: configManager.redact,
+    ownWarnings: () => [...hooks.warnings(), ...configManager.warnings()],
+    quorate: () => quorum.now().quorate,
+  });
+
+  function isUnanswered(peer: Member): boolean {
+    return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
+  }
+
+  function reported(event: LocalEvent): void {
+    if (event.type === 'migrating') migrations.progress(event.service, event);
+    else context.emit(localEvent(event, node.self.name));
+    if (event.type === 'failed') orderExecutor.failed(event.service, event.resource, event.reason);
+    if (event.type === 'part') orderExecutor.partsChanged();
+  }
+
+  /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
+  async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
+    if (question === USE_DATA_QUESTION) return drbd.decided(argument);
+    if (question === REPORT_QUESTION) return report.answer(argument);
+    // Only the coordinator asks, and only members hold the key.
+    if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
+    if (question === DOCTOR_QUESTION) return doctor.answer();
+    return guests.answer(question, argument);
+  }
+
+  return {
+    ...context,
+    node,
+    changes,
+    configManager,
+    local,
+    membership,
+    rpc,
+    migrations,
+    fenceTimes,
+    fences,
+    orderExecutor,
+    quorum,
+    maintenance,
+    operators,
+    directives,
+    drbd,
+    lockspaces,
+    guests,
+    doctor,
+    report,
+    departure,
+    watches,
+  };
+}
