@@ -26,6 +26,15 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/host-facts.ts',
     'preflight/guests/guest-types.ts',
   ],
+  'views/': [...BASE, 'api/types/', 'config/', 'preflight/host-facts.ts', 'preflight/guests/guest-types.ts'],
+  'views/web/': [
+    ...BASE,
+    'api/types/',
+    'config/',
+    'views/',
+    'cluster/events/last-failover.ts',
+    'cluster/ledger/records.ts',
+  ],
   'cluster/': [
     ...CORE,
     'agents/carrier-look.ts',
@@ -59,20 +68,12 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'agents/registry.ts',
     'preflight/',
     'resources/node/',
+    'views/',
     'sim/whatif/',
     'apps/report/',
     'apps/setup/',
   ],
-  'apps/web/': [
-    ...BASE,
-    'host/',
-    'api/',
-    'config/',
-    'wire/version.ts',
-    'apps/cli/',
-    'cluster/events/last-failover.ts',
-    'cluster/ledger/records.ts',
-  ],
+  'apps/web/': [...BASE, 'host/', 'api/', 'config/', 'wire/version.ts', 'views/', 'apps/cli/'],
 };
 
 /** A directory of src/cluster -> the siblings that it may import, in addition to `base`. The files in src/cluster itself connect them. */

@@ -1,8 +1,8 @@
 /** Tables and wrapped text: what lines up, what breaks where. */
 import { expect, test } from 'vitest';
-import { columns, wrap } from '#src/apps/cli/columns.ts';
 import { getopt } from '#src/apps/cli/getopt.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
+import { columns, wrap } from '#src/views/columns.ts';
 
 test('columns are as wide as their content, the last one hangs', () => {
   const rows = [

@@ -2,11 +2,11 @@
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { clusterFindings } from '#src/apps/cli/doctor/cluster.ts';
-import { type Finding, lineOf, sorted } from '#src/apps/cli/doctor/finding.ts';
-import { nodeFindings } from '#src/apps/cli/doctor/nodes.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { clusterFindings } from '#src/views/doctor/cluster.ts';
+import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
+import { nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';

@@ -1,10 +1,10 @@
 /** What stands beside a cause in `picket status` must not lead away from it. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { whyAway } from '#src/apps/cli/status/nodes.ts';
-import { statusText } from '#src/apps/cli/status/text.ts';
-import { TONES } from '#src/apps/web/view/tones.ts';
 import { wayBack } from '#src/conditions/way-back.ts';
+import { whyAway } from '#src/views/status/nodes.ts';
+import { statusText } from '#src/views/status/text.ts';
+import { TONES } from '#src/views/web/tones.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 
 const text = (status: StatusDocument): string => statusText(status, { palette: TONES, width: 400 });

@@ -1,10 +1,10 @@
 /** `picket status` with two nodes and thirty guests: what a screen holds in good and bad nights, and for monitoring. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { check, checkLine } from '#src/apps/cli/status/check.ts';
-import { statusText } from '#src/apps/cli/status/text.ts';
 import { frameOf, step } from '#src/apps/cli/status/watch.ts';
 import { palette } from '#src/apps/cli/terminal.ts';
+import { check, checkLine } from '#src/views/status/check.ts';
+import { statusText } from '#src/views/status/text.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, service } from '#test/api/sample-status.ts';
 import { serve, tempFolder } from '#test/api/serve.ts';

@@ -1,7 +1,8 @@
 /** The demo's story as a newcomer reads it: aligned, in order of time, each thing once, each line in the act it belongs to. */
+
 import { expect, test } from 'vitest';
 import { type Storyteller, storyteller } from '#src/apps/cli/demo/storyteller.ts';
-import type { Palette } from '#src/apps/cli/terminal.ts';
+import type { Palette } from '#src/views/columns.ts';
 import { type HandClock, handClock } from '#test/host/hand-clock.ts';
 
 const plain = (text: string): string => text;

@@ -8,13 +8,13 @@ import { isLoopback } from '#src/apps/web/guard.ts';
 import { readPage } from '#src/apps/web/page-files.ts';
 import type { WebServer } from '#src/apps/web/server.ts';
 import { openSite } from '#src/apps/web/site.ts';
-import type { Live } from '#src/apps/web/view/model.ts';
 import { createWhatIf } from '#src/apps/web/what-if.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
+import type { Live } from '#src/views/web/model.ts';
 import { type Served, serve } from '#test/api/serve.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 

@@ -1,10 +1,10 @@
 /** What the page gets to show: the words of `picket status`, with the commands in them apart. */
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
-import type { Trouble, Words } from '#src/apps/web/view/model.ts';
-import { pageView } from '#src/apps/web/view/page-view.ts';
-import { wordsOf } from '#src/apps/web/view/words.ts';
 import { picket } from '#src/conditions/picket.ts';
+import type { Trouble, Words } from '#src/views/web/model.ts';
+import { pageView } from '#src/views/web/page-view.ts';
+import { wordsOf } from '#src/views/web/words.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
 

@@ -2,6 +2,7 @@
 
 import type { Advice } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
 
@@ -37,6 +38,8 @@ export interface StatusDocument {
   readonly lastFailover?: FailoverStatus | undefined;
   /** Events of this run of the daemon have a higher sequence than that; those of earlier runs are kept as well. */
   readonly eventsAfter?: number;
+  /** All waits and warnings as data. `waits`, `warnings` and `advice` are rendered from it. Absent from older daemons. */
+  readonly conditions?: readonly Condition[];
   /** Everything Picket waits for right now. */
   readonly waits: readonly Wait[];
   /** Lockspaces that Picket keeps; absent where there are none, and while this node has not heard of them. */

@@ -1,6 +1,6 @@
 /** Names the services that may run on a node, before it is switched off or confirmed down. Pure. */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { firstOf } from './words.ts';
+import { firstOf } from '#src/conditions/words.ts';
 
 const MOST_NAMES = 5;
 

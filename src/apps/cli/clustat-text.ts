@@ -1,6 +1,7 @@
 /** clustat's text, to the letter: widths, brackets, padding. Pure: view in, lines out. */
 
 import { oneLine } from '#src/config/harmless.ts';
+import { ctime } from '#src/views/times.ts';
 import {
   type ClustatMember,
   type ClustatService,
@@ -8,7 +9,6 @@ import {
   flagsOf,
   showsLastOwner,
 } from './clustat-view.ts';
-import { ctime } from './times.ts';
 
 export interface TextOptions {
   /** Columns of the terminal; 80 when there is none. */

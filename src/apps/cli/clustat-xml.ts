@@ -1,7 +1,7 @@
 /** clustat -x. Agents and monitoring parse it, so it is an interface: same elements, attributes and order. Pure. */
 import { oneLine } from '#src/config/harmless.ts';
+import { ctime } from '#src/views/times.ts';
 import { type ClustatMember, type ClustatService, type ClustatView, flagsOf } from './clustat-view.ts';
-import { ctime } from './times.ts';
 
 /** The version of clustat's output, not Picket's. */
 const FORMAT = '4.1.1';

@@ -5,13 +5,13 @@ import type { ConfigDocument, ConfigPushResult, ConfigVersion } from '#src/api/t
 import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import { columns } from './columns.ts';
+import { columns } from '#src/views/columns.ts';
+import { since, stamp } from '#src/views/times.ts';
 import { diffLines } from './config-diff-text.ts';
 import { readConfig } from './given-file.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
 import { print, printError, printFile, width } from './terminal.ts';
-import { since, stamp } from './times.ts';
 import { user } from './user.ts';
 
 interface Options {

@@ -3,9 +3,9 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import { stamp } from '#src/views/times.ts';
 import { CliError } from './run.ts';
 import { print } from './terminal.ts';
-import { stamp } from './times.ts';
 
 export interface EventsOptions {
   readonly json?: boolean;

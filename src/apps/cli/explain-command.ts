@@ -3,8 +3,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { type Cell, columns } from './columns.ts';
-import { type Palette, palette, print, width } from './terminal.ts';
+import { type Cell, columns, type Palette } from '#src/views/columns.ts';
+import { palette, print, width } from './terminal.ts';
 
 export interface View {
   readonly width: number;

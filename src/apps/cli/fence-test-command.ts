@@ -4,9 +4,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { took } from '#src/config/lengths-of-time.ts';
-import { type Cell, columns } from './columns.ts';
+import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { requireNode } from './given-node.ts';
-import { type Palette, palette, print, printError, width } from './terminal.ts';
+import { palette, print, printError, width } from './terminal.ts';
 import { user } from './user.ts';
 
 /** Exit code 0 only when every device works from every node; without a daemon, from this one. */

@@ -3,12 +3,12 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { times } from '#src/conditions/words.ts';
 import { duration, took } from '#src/config/lengths-of-time.ts';
-import { type Cell, columns } from './columns.ts';
+import { type Cell, columns } from '#src/views/columns.ts';
+import { stamp } from '#src/views/times.ts';
 import { requireNode } from './given-node.ts';
 import { print } from './terminal.ts';
-import { stamp } from './times.ts';
-import { times } from './words.ts';
 
 /** Exit code 0, also when there was none. */
 export async function fencesCommand(

@@ -5,7 +5,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { GuestAddResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { columns } from './columns.ts';
+import { columns } from '#src/views/columns.ts';
 import { doctorLines, findingLines, guestRows } from './guest-text.ts';
 import { CliError } from './run.ts';
 import { palette, print, printError, width } from './terminal.ts';

@@ -2,8 +2,7 @@
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
-import type { Cell } from './columns.ts';
-import type { Palette } from './terminal.ts';
+import type { Cell, Palette } from '#src/views/columns.ts';
 
 export function guestRows(guests: readonly GuestReport[], look: Palette): readonly (readonly Cell[])[] {
   const head = ['Guest', 'Service', 'Runs on', 'Known on', 'Could run on'].map((text) => ({

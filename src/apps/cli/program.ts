@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { declareConfig } from './config-commands.ts';
 import { declareDrbd } from './drbd-commands.ts';
@@ -14,7 +15,6 @@ import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
 import { declareRestrict } from './restrict-command.ts';
 import { CliError, explain } from './run.ts';
-import { SERVICE_COMMANDS } from './service-verbs.ts';
 import { declareInit, declareNode, declareService } from './setup/declare.ts';
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';

@@ -1,24 +1,8 @@
 /** The two output streams: their width, colours only where a person reads them, and a reader that goes away early. */
+
 import { styleText } from 'node:util';
 import { harmless } from '#src/config/harmless.ts';
-
-export type Paint = (text: string) => string;
-
-export interface Palette {
-  readonly good: Paint;
-  readonly bad: Paint;
-  readonly careful: Paint;
-  readonly heading: Paint;
-  readonly dim: Paint;
-}
-
-export interface Look {
-  /** Columns to wrap at, Infinity for none. */
-  readonly width: number;
-  readonly palette: Palette;
-  /** Every table in full, however long. */
-  readonly all?: boolean;
-}
+import type { Paint, Palette } from '#src/views/columns.ts';
 
 /** Colours for standard output: none when it is no terminal or NO_COLOR is set. */
 export function palette(): Palette {

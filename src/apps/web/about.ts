@@ -2,12 +2,12 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
-import { clockTime, since } from '#src/apps/cli/times.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
-import type { AboutView, ChoiceView } from './view/model.ts';
-import { wordsOf } from './view/words.ts';
+import { clockTime, since } from '#src/views/times.ts';
+import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
+import { wordsOf } from '#src/views/web/words.ts';
 
 /** `known`: the last status. Rejects with ControlError when nothing has that name, or picketd does not answer. */
 export async function lookAbout(

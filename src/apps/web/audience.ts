@@ -1,12 +1,12 @@
 /** The browsers that are open: each gets the whole picture when it comes, and again whenever something has changed. */
 import type { ServerResponse } from 'node:http';
 import type { ControlError } from '#src/api/client-error.ts';
-import { clockTime } from '#src/apps/cli/times.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import { clockTime } from '#src/views/times.ts';
+import type { EventView, Live, Words } from '#src/views/web/model.ts';
+import { pageView } from '#src/views/web/page-view.ts';
+import { wordsOf } from '#src/views/web/words.ts';
 import type { Desk } from './orders/desk.ts';
-import type { EventView, Live, Words } from './view/model.ts';
-import { pageView } from './view/page-view.ts';
-import { wordsOf } from './view/words.ts';
 import type { Seen, Watcher } from './watcher.ts';
 
 export interface Audience {

@@ -4,11 +4,11 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { DoctorNode } from '#src/api/types/doctor.ts';
 import { examine, wellOf } from '#src/apps/cli/doctor/command.ts';
-import { clockTime, since as sinceText } from '#src/apps/cli/times.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import type { Clock, DrbdResource } from '#src/host/ports.ts';
-import type { Cell, ExamView, Table } from './view/model.ts';
-import { commandOf } from './view/words.ts';
+import { clockTime, since as sinceText } from '#src/views/times.ts';
+import type { Cell, ExamView, Table } from '#src/views/web/model.ts';
+import { commandOf } from '#src/views/web/words.ts';
 
 /** Rejects with ControlError when picketd does not answer. */
 export function createExam(client: ControlClient, clock: Clock): () => Promise<ExamView> {

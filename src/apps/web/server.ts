@@ -8,14 +8,14 @@ import { onlyFields, readBody, textField } from '#src/api/body.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { limitClients } from '#src/api/places.ts';
 import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
-import { clockTime } from '#src/apps/cli/times.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
+import { clockTime } from '#src/views/times.ts';
+import type { AboutView, EventView, ExamView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import type { Access, Pass } from './access.ts';
 import type { Audience } from './audience.ts';
 import { cookieOf, objection, type Place } from './guard.ts';
 import type { Desk } from './orders/desk.ts';
 import type { PageFile } from './page-files.ts';
-import type { AboutView, EventView, ExamView, SessionView, WhatIfView } from './view/model.ts';
 
 export interface WebOptions {
   readonly place: Place;

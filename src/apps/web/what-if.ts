@@ -13,9 +13,9 @@ import {
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
+import type { WhatIfView } from '#src/views/web/model.ts';
+import { TONES, tableOf } from '#src/views/web/tones.ts';
 import { once } from './exam.ts';
-import type { WhatIfView } from './view/model.ts';
-import { TONES, tableOf } from './view/tones.ts';
 
 export interface WhatIfOptions {
   readonly client: ControlClient;

@@ -1,11 +1,11 @@
 /** Everything the cluster waits for is in its status: what, until when, and what ends the wait. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import { statusText } from '#src/apps/cli/status/text.ts';
 import { palette } from '#src/apps/cli/terminal.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import { buildStatus, type StatusInput } from '#src/cluster/status/builder.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { statusText } from '#src/views/status/text.ts';
 import { ledgerOf, nodeEntry, record, view } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
 

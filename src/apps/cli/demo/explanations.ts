@@ -3,7 +3,7 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { columns } from '../columns.ts';
+import { columns } from '#src/views/columns.ts';
 import { DEADTIME_MS, NODES } from './demo-cluster.ts';
 import type { LocalNode } from './node.ts';
 import type { DemoOutcome } from './outcome.ts';

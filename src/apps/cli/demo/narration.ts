@@ -1,7 +1,6 @@
 /** Chooses and formats the events that the demo shows: once each, in order, though every node reports them. Pure. */
 import type { Millis } from '#src/host/ports.ts';
-import { columns } from '../columns.ts';
-import type { Paint, Palette } from '../terminal.ts';
+import { columns, type Paint, type Palette } from '#src/views/columns.ts';
 import type { Seen } from './observer.ts';
 
 /** Events that a newcomer should see, with their colours. All others are left to `picket events`. */

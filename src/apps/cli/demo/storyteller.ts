@@ -1,7 +1,6 @@
 /** Prints the demo act by act as it happens. Each event waits a moment, so that an earlier one can come first. */
 import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
-import { wrap } from '../columns.ts';
-import type { Palette } from '../terminal.ts';
+import { type Palette, wrap } from '#src/views/columns.ts';
 import type { Act } from './explanations.ts';
 import { narrator } from './narration.ts';
 import type { Seen } from './observer.ts';

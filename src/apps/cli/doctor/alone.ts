@@ -3,12 +3,12 @@ import type { ControlError } from '#src/api/client-error.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { asStep, type Finding, firstSentence, sorted } from '#src/views/doctor/finding.ts';
+import { hostFindings, keyProblem, lack } from '#src/views/doctor/nodes.ts';
 import { type CheckedFile, checkFile } from '../check-command.ts';
 import { readHostname } from '../hostname.ts';
 import { explain } from '../run.ts';
-import { asStep, type Finding, firstSentence, sorted } from './finding.ts';
 import { hostHere, keepsVersion } from './host.ts';
-import { hostFindings, keyProblem, lack } from './nodes.ts';
 
 export async function findAlone(error: ControlError, now: Millis): Promise<readonly Finding[]> {
   const files = createFiles();

@@ -8,14 +8,21 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { clusterFindings, clusterWell } from '#src/views/doctor/cluster.ts';
+import {
+  asStep,
+  type Finding,
+  firstSentence,
+  type Report,
+  sorted,
+  type Well,
+} from '#src/views/doctor/finding.ts';
+import { guestFindings, guestsWell } from '#src/views/doctor/guests.ts';
+import { hostFindings, nodeFindings, nodesWell } from '#src/views/doctor/nodes.ts';
+import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { palette, print, width } from '../terminal.ts';
 import { findAlone } from './alone.ts';
-import { clusterFindings, clusterWell } from './cluster.ts';
-import { asStep, type Finding, firstSentence, type Report, sorted, type Well } from './finding.ts';
-import { guestFindings, guestsWell } from './guests.ts';
 import { hostHere } from './host.ts';
-import { hostFindings, nodeFindings, nodesWell } from './nodes.ts';
-import { reportFields, reportText } from './text.ts';
 
 /** libvirt of every node is asked about every guest, and so is the way to the others. */
 const GUESTS_WITHIN: Millis = 60_000;

@@ -7,11 +7,11 @@ import { type HostPart, type Span, safeName } from '#src/apps/report/host-part.t
 import { type Missing, readme } from '#src/apps/report/readme.ts';
 import { timeline } from '#src/apps/report/timeline.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { stamp } from '#src/views/times.ts';
 import { requireNode } from '../given-node.ts';
 import { CliError, explain } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
 import { print, printError } from '../terminal.ts';
-import { stamp } from '../times.ts';
 import { openWorkshop, type Workshop } from './archive.ts';
 import { gatherHere } from './part.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';

@@ -4,9 +4,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import { gather } from '#src/apps/report/gather.ts';
 import type { HostPart, Span } from '#src/apps/report/host-part.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { statusText } from '#src/views/status/text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { readHostname } from '../hostname.ts';
-import { statusText } from '../status/text.ts';
 import type { ReportPorts } from './ports.ts';
 
 export interface PartOptions {

@@ -5,9 +5,9 @@ import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
 import { PATH_LINE } from '#src/apps/setup/look.ts';
 import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
+import { listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
-import { listed } from '../words.ts';
 import type { SetupHost } from './hosts.ts';
 import type { Plan } from './plan.ts';
 

@@ -3,15 +3,15 @@
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { lookAt } from '#src/apps/setup/look.ts';
+import { listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { columns } from '../columns.ts';
+import { columns } from '#src/views/columns.ts';
 import { pathRows } from '../fence-test-command.ts';
 import { CliError, explain } from '../run.ts';
 import { palette, print, printError, printFile, width } from '../terminal.ts';
-import { listed } from '../words.ts';
 import { agrees } from './ask.ts';
 import { equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';

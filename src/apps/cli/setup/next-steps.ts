@@ -1,5 +1,5 @@
 /** What comes after `picket init`: the commands that fit what was found on the hosts. Pure. */
-import { listed } from '../words.ts';
+import { listed } from '#src/conditions/words.ts';
 import type { Plan } from './plan.ts';
 
 const MOST_GUESTS = 3;

@@ -6,7 +6,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { findConfig } from '#src/apps/cli/given-file.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { socketPath } from '#src/apps/cli/socket-path.ts';
-import { type Look, palette, print, printError, width } from '#src/apps/cli/terminal.ts';
+import { palette, print, printError, width } from '#src/apps/cli/terminal.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
@@ -17,6 +17,7 @@ import {
   whatIf,
   whatIfAnythingFails,
 } from '#src/sim/whatif/question.ts';
+import type { Look } from '#src/views/columns.ts';
 import { everyFailureText } from './every-failure-text.ts';
 import { eventsText, simulatedText } from './text.ts';
 

@@ -1,12 +1,11 @@
 /** The table of `picket simulate --all`. Pure. */
 
-import { type Cell, columns } from '#src/apps/cli/columns.ts';
-import type { Look, Palette } from '#src/apps/cli/terminal.ts';
-import { firstOf } from '#src/apps/cli/words.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { firstOf } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import type { Todo } from '#src/sim/whatif/result.ts';
+import { type Cell, columns, type Look, type Palette } from '#src/views/columns.ts';
 
 export interface AllPlayed {
   readonly cluster: string;

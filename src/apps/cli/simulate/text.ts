@@ -1,12 +1,12 @@
 /** What `picket simulate` prints: a time line, where each service is in the end, and what a person has to do. Pure. */
-import { type Cell, columns } from '#src/apps/cli/columns.ts';
-import type { Look } from '#src/apps/cli/terminal.ts';
-import { firstOf, times } from '#src/apps/cli/words.ts';
+
+import { firstOf, times } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
 import type { ServiceOutcome, Simulated, StoryLine } from '#src/sim/whatif/result.ts';
+import { type Cell, columns, type Look } from '#src/views/columns.ts';
 
 const INDENT = 2;
 /** Names that one line spells out. */

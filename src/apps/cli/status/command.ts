@@ -4,12 +4,12 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock } from '#src/host/ports.ts';
+import { check, checkLine, unknown } from '#src/views/status/check.ts';
+import { statusText } from '#src/views/status/text.ts';
+import { timingText } from '#src/views/status/timing.ts';
 import { CliError, explain } from '../run.ts';
 import { palette, print, width } from '../terminal.ts';
-import { check, checkLine, unknown } from './check.ts';
 import { withCoordinatorsWaits } from './elsewhere.ts';
-import { statusText } from './text.ts';
-import { timingText } from './timing.ts';
 import { type Render, watchText } from './watch.ts';
 
 export interface StatusOptions {

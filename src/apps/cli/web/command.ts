@@ -5,11 +5,11 @@ import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import { clockTime } from '#src/views/times.ts';
 import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
 import { print, printError } from '../terminal.ts';
-import { clockTime } from '../times.ts';
 import { user } from '../user.ts';
 
 export interface WebOptions {

@@ -12,10 +12,10 @@ import { useDataWarning } from '#src/apps/cli/at-stake.ts';
 import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
-import type { OrderView } from '../view/model.ts';
-import { wordsOf } from '../view/words.ts';
+import type { OrderView } from '#src/views/web/model.ts';
+import { type Order, readOrder } from '#src/views/web/orders.ts';
+import { wordsOf } from '#src/views/web/words.ts';
 import { type Question, questionFor } from './questions.ts';
-import { type Order, readOrder } from './read.ts';
 
 export interface Desk {
   /**

@@ -7,7 +7,7 @@ import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { atStake, confirmDownWarning, fenceWarning } from '#src/apps/cli/at-stake.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
-import type { Order } from './read.ts';
+import type { Order } from '#src/views/web/orders.ts';
 
 export interface Question {
   readonly text: string;

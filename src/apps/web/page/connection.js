@@ -1,6 +1,6 @@
 /** The way to picket-web: opens a session with the link's token, then hears what changes. Comes back by itself. */
 
-/** @import { Live, SessionView } from '../view/model.ts' */
+/** @import { Live, SessionView } from '../../../views/web/model.ts' */
 
 /**
  * @typedef {{ now(): number, after(delay: number, fn: () => void): () => void }} Clock

@@ -2,7 +2,7 @@
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 
-/** @import { SessionView } from '../view/model.ts' */
+/** @import { SessionView } from '../../../views/web/model.ts' */
 
 /**
  * @typedef {{ line: string, words: readonly string[] }} Line

@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { tablePart } from './tables.js';
 import { wordsPart } from './words.js';
 
-/** @import { ExamView, WhatIfView } from '../view/model.ts' */
+/** @import { ExamView, WhatIfView } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** The last answer, or why there is none. @type {ExamView | string | undefined} */

@@ -2,7 +2,7 @@
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 
-/** @import { EventView, FailoverView, Span } from '../view/model.ts' */
+/** @import { EventView, FailoverView, Span } from '../../../views/web/model.ts' */
 
 /** Stories that were opened, by the failover's id. @type {Map<string, readonly EventView[]>} */
 const stories = new Map();

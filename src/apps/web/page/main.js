@@ -6,7 +6,7 @@ import { gone, noLink } from './notices.js';
 import { pagePart, spokenOf } from './page.js';
 import { createPanel } from './panel.js';
 
-/** @import { Live, SessionView } from '../view/model.ts' */
+/** @import { Live, SessionView } from '../../../views/web/model.ts' */
 
 const clock = {
   now: () => performance.now(),

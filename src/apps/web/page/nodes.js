@@ -1,7 +1,7 @@
 /** The nodes side by side, each with its links and with the services on it. */
 import { h } from './dom.js';
 
-/** @import { NodeView, PageView, ServiceView } from '../view/model.ts' */
+/** @import { NodeView, PageView, ServiceView } from '../../../views/web/model.ts' */
 /** @import { Open } from './page.js' */
 
 /** Length of a reason that fits beside other services. */

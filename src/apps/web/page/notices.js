@@ -1,7 +1,7 @@
 /** What stands in the place of the page, or above it, when there is nothing new to show. */
 import { h } from './dom.js';
 
-/** @import { Live } from '../view/model.ts' */
+/** @import { Live } from '../../../views/web/model.ts' */
 
 /** @param {string} why */
 export function noLink(why) {

@@ -8,7 +8,7 @@ import { disksPart, eventsPart, tablePart } from './tables.js';
 import { ordersPart, troublesPart } from './troubles.js';
 import { wordsPart } from './words.js';
 
-/** @import { Live, PageView, SessionView } from '../view/model.ts' */
+/** @import { Live, PageView, SessionView } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** @typedef {{ desk: Desk, session: SessionView, about: (name: string) => void, show: () => void }} Open */

@@ -3,7 +3,7 @@ import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 import { wordsPart } from './words.js';
 
-/** @import { AboutView, Live } from '../view/model.ts' */
+/** @import { AboutView, Live } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** @param {Desk} desk */

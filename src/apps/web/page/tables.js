@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { eventRows } from './failovers.js';
 
-/** @import { DiskView, EventView, Table } from '../view/model.ts' */
+/** @import { DiskView, EventView, Table } from '../../../views/web/model.ts' */
 
 /** @param {Table} table @param {string} none */
 export function tablePart({ head, rows }, none) {

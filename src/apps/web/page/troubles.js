@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { wordsPart } from './words.js';
 
-/** @import { OrderView, Trouble, Words } from '../view/model.ts' */
+/** @import { OrderView, Trouble, Words } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** @param {readonly Trouble[]} troubles @param {Desk} desk */

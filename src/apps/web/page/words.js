@@ -1,7 +1,7 @@
 /** Texts with commands in them: one that the page can give is a button, any other is copied by a click. */
 import { h } from './dom.js';
 
-/** @import { Command, Words } from '../view/model.ts' */
+/** @import { Command, Words } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
 /** @param {Words} words @param {Desk} desk */

@@ -4,9 +4,14 @@
  */
 
 import type { ServiceStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
-import { aftermath, failoverLine } from '#src/apps/cli/status/failover.ts';
-import { redundancy } from '#src/apps/cli/status/redundancy.ts';
-import { stuckText } from '#src/apps/cli/status/services.ts';
+import type { Advice } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import { firstOf } from '#src/conditions/words.ts';
+import { duration } from '#src/config/lengths-of-time.ts';
+import { aftermath, failoverLine } from '#src/views/status/failover.ts';
+import { redundancy } from '#src/views/status/redundancy.ts';
+import { stuckText } from '#src/views/status/services.ts';
 import {
   newWarnings,
   sameFailures,
@@ -14,13 +19,8 @@ import {
   type Told,
   untilTitle,
   waysOut,
-} from '#src/apps/cli/status/trouble.ts';
-import { clockTime, since as sinceText } from '#src/apps/cli/times.ts';
-import { firstOf } from '#src/apps/cli/words.ts';
-import type { Advice } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine, type Step } from '#src/conditions/step.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+} from '#src/views/status/trouble.ts';
+import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { wordsOf } from './words.ts';
 

@@ -3,11 +3,12 @@
 import type { NodeStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
+import type { Area } from '#src/conditions/types.ts';
+import { listed } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { whyAway } from '../status/nodes.ts';
-import { listed } from '../words.ts';
-import { type Area, asStep, type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
+import { asStep, type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
 import { linkFindings, linksWell } from './links.ts';
 import { serviceFindings, servicesWell } from './services.ts';
 

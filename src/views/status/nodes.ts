@@ -3,8 +3,8 @@
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
+import type { Paint, Palette } from '#src/views/columns.ts';
 import type { Cell } from '../columns.ts';
-import type { Paint, Palette } from '../terminal.ts';
 import { since } from '../times.ts';
 
 /** `node1 (this node), node2; all links up`; undefined when something about a node needs a line of its own. */

@@ -9,7 +9,7 @@ import type {
   RestrictCommand,
   ServiceCommand,
 } from '#src/api/types/commands.ts';
-import { SERVICE_COMMANDS } from '#src/apps/cli/service-verbs.ts';
+import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 
 export type Order =
   | { readonly kind: 'service'; readonly command: Omit<ServiceCommand, 'who'> }

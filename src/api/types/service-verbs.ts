@@ -1,5 +1,5 @@
 /** The commands for one service: what each does, in a line, and whether it takes a node. */
-import type { ServiceVerb } from '#src/api/types/commands.ts';
+import type { ServiceVerb } from './commands.ts';
 
 export const SERVICE_COMMANDS: readonly (readonly [
   verb: ServiceVerb,

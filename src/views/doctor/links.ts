@@ -2,7 +2,7 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { listed } from '../words.ts';
+import { listed } from '#src/conditions/words.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
 /** What says most of a link, first: one side of a broken link often knows only that it is down. */

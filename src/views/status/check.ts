@@ -5,8 +5,8 @@
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { firstOf, listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { firstOf, listed } from '../words.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices } from './services.ts';
 import { newWarnings } from './trouble.ts';

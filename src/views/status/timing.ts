@@ -1,7 +1,8 @@
 /** `picket status --timing`: how heartbeats come, and what warntime and deadtime would fit. Pure. */
+
 import type { Percentiles, StatusDocument } from '#src/api/types/status.ts';
+import type { Look } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
-import type { Look } from '../terminal.ts';
 
 /** A daemon takes its times from the file when it starts. */
 const CHANGE = [

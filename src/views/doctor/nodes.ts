@@ -2,13 +2,14 @@
 
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
 import type { Step } from '#src/conditions/step.ts';
+import type { Area } from '#src/conditions/types.ts';
+import { listed, times } from '#src/conditions/words.ts';
 import { duration, took } from '#src/config/lengths-of-time.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
-import { listed, times } from '../words.ts';
-import { type Area, asStep, type Finding, stepIn, type Well } from './finding.ts';
+import { asStep, type Finding, stepIn, type Well } from './finding.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, drbdWell } from './storage.ts';
 

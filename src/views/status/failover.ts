@@ -4,11 +4,11 @@ import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { firstOf } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { wrap } from '../columns.ts';
 import { clockTime } from '../times.ts';
-import { firstOf } from '../words.ts';
 
 /** After that it is history, for `picket events --failover`. */
 const SHOWN_FOR: Millis = 86_400_000;

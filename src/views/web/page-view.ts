@@ -1,16 +1,16 @@
 /** The page's view of a status document, in the words of `picket status`. Pure. */
 
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { check } from '#src/apps/cli/status/check.ts';
-import { isAway } from '#src/apps/cli/status/failover.ts';
-import { fenceRows, fencingRows, toBeFenced } from '#src/apps/cli/status/fencing.ts';
-import { lockspaceRows } from '#src/apps/cli/status/lockspaces.ts';
-import { nodeRows, withoutDeafLinks } from '#src/apps/cli/status/nodes.ts';
-import { failedServices, serviceCounts, serviceRows } from '#src/apps/cli/status/services.ts';
-import { withoutView } from '#src/apps/cli/status/text.ts';
-import { clockTime } from '#src/apps/cli/times.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
+import { check } from '#src/views/status/check.ts';
+import { isAway } from '#src/views/status/failover.ts';
+import { fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
+import { lockspaceRows } from '#src/views/status/lockspaces.ts';
+import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
+import { failedServices, serviceCounts, serviceRows } from '#src/views/status/services.ts';
+import { withoutView } from '#src/views/status/text.ts';
+import { clockTime } from '#src/views/times.ts';
 import { failoversOf, standingFences } from './failovers.ts';
 import type { Cell, NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
 import { TONES, tableOf } from './tones.ts';

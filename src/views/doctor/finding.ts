@@ -1,23 +1,9 @@
 /** What `picket doctor` finds: the type, the order, and the one command line that helps. Pure. */
-import { commandLine, type Step } from '#src/conditions/step.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { listed } from '../words.ts';
 
-/** Areas, the gravest first: what is on top keeps the rest from working. */
-export const AREAS = [
-  'daemon',
-  'key file',
-  'fencing',
-  'disk',
-  'storage',
-  'services',
-  'links',
-  'quorum',
-  'cluster.xml',
-  'guests',
-  'clocks',
-] as const;
-export type Area = (typeof AREAS)[number];
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import { AREAS, type Area } from '#src/conditions/types.ts';
+import { listed } from '#src/conditions/words.ts';
+import type { Millis } from '#src/host/ports.ts';
 
 /** An operator's word is meant, until it is forgotten: whoever restricts something for some work is back after that. */
 export const FORGOTTEN: Millis = 86_400_000;

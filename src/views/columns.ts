@@ -2,10 +2,28 @@
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 
+export type Paint = (text: string) => string;
+
+export interface Palette {
+  readonly good: Paint;
+  readonly bad: Paint;
+  readonly careful: Paint;
+  readonly heading: Paint;
+  readonly dim: Paint;
+}
+
+export interface Look {
+  /** Columns to wrap at, Infinity for none. */
+  readonly width: number;
+  readonly palette: Palette;
+  /** Every table in full, however long. */
+  readonly all?: boolean;
+}
+
 export interface Cell {
   readonly text: string;
   /** Colours the padded text; the width is counted without it. */
-  readonly paint?: (text: string) => string;
+  readonly paint?: Paint;
   /** Commands in the text, each of which stays on one line. */
   readonly steps?: readonly Step[] | undefined;
 }

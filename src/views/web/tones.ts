@@ -1,7 +1,7 @@
 /** Tables of `picket status` for the page: what the terminal paints in a colour gets a tone. Pure. */
-import type { Cell as Printed } from '#src/apps/cli/columns.ts';
-import type { Paint, Palette } from '#src/apps/cli/terminal.ts';
+
 import { oneLine } from '#src/config/harmless.ts';
+import type { Paint, Palette, Cell as Printed } from '#src/views/columns.ts';
 import type { Cell, Table, Tone } from './model.ts';
 
 /** A function of its own for each colour, by which it is known again. */

@@ -1,8 +1,8 @@
 /** Texts with commands in them, cut so that the page can show each command as something to click. Pure. */
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { readOrder } from '../orders/read.ts';
 import type { Command, Words } from './model.ts';
+import { readOrder } from './orders.ts';
 
 /** Commands that the text does not name follow it. */
 export function wordsOf(text: string, steps: readonly Step[] = []): Words {

@@ -2,11 +2,11 @@
 
 import type { ServiceStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
+import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
+import type { Look } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
-import type { Look } from '../terminal.ts';
 import { clockTime, since } from '../times.ts';
-import { firstOf } from '../words.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, stuckText } from './services.ts';
 

@@ -4,11 +4,11 @@ import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts'
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { listed } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
+import type { Paint, Palette } from '#src/views/columns.ts';
 import type { Cell } from '../columns.ts';
-import type { Paint, Palette } from '../terminal.ts';
 import { since } from '../times.ts';
-import { listed } from '../words.ts';
 
 type Rows = readonly (readonly Cell[])[];
 

@@ -1,10 +1,11 @@
 /** The report of `picket doctor` as text and as JSON. Pure. */
+
 import { conditionText } from '#src/conditions/step.ts';
+import { listed } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Look } from '#src/views/columns.ts';
 import { columns } from '../columns.ts';
-import type { Look } from '../terminal.ts';
 import { since as sinceText } from '../times.ts';
-import { listed } from '../words.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';
 
 export function reportText({ findings, well }: Report, now: Millis, { palette, width }: Look): string {

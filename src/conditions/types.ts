@@ -1,0 +1,69 @@
+/** A condition is a warning or a wait that a daemon reports. The catalog (warnings.ts and waits.ts) defines each code. */
+import type { Millis } from '#src/host/ports.ts';
+import type { Advice } from './advise.ts';
+import type { Step } from './step.ts';
+
+/** Ordered by impact: a problem in one area can cause problems in the areas after it. */
+export const AREAS = [
+  'daemon',
+  'key file',
+  'fencing',
+  'disk',
+  'storage',
+  'services',
+  'links',
+  'quorum',
+  'cluster.xml',
+  'guests',
+  'clocks',
+] as const;
+export type Area = (typeof AREAS)[number];
+
+/** The facts that appear in the status JSON. Any other fact of a code is only used to render its text. */
+export interface Facts {
+  /** The node that the condition is about. */
+  readonly node?: string | undefined;
+  /** Other nodes that are involved or waited for. */
+  readonly nodes?: readonly string[] | undefined;
+  /** Those of the nodes that are outside the view but still send heartbeats. */
+  readonly alive?: readonly string[] | undefined;
+  readonly service?: string | undefined;
+  readonly resource?: string | undefined;
+  readonly link?: string | undefined;
+  /** Label of a fence device. */
+  readonly device?: string | undefined;
+  /** The underlying error or reason. */
+  readonly cause?: string | undefined;
+  /** Wall-clock ms. Every wait has it. */
+  readonly since?: Millis | undefined;
+  /** When a wait ends automatically, wall-clock ms; null or absent if it has no deadline. */
+  readonly until?: Millis | null | undefined;
+  /** At `until`, a failed operation is retried and may fail again. */
+  readonly retries?: boolean | undefined;
+}
+
+export interface Condition extends Facts {
+  /** Stable identifier, such as `fence.device-failed`. A newer daemon may report codes that this version does not define. */
+  readonly code: string;
+  readonly kind: 'warning' | 'wait';
+  /** `error`: something is wrong now, or will be at the next failure. */
+  readonly severity: 'error' | 'warning';
+  readonly area: Area;
+  /** The entry in `warnings`, or the `what` of the entry in `waits`. */
+  readonly text: string;
+  /** The text without its remedy; absent if the text has none. */
+  readonly summary?: string;
+  /** All proposed commands. */
+  readonly steps: readonly Step[];
+  /** The command to run first, if that is not one of `steps`. */
+  readonly action?: Step;
+  /** The alternative ways in which a wait ends; absent for a warning. */
+  readonly ends?: readonly Ending[];
+  /** The member that published the warning; absent if the answering node detected it. */
+  readonly reportedBy?: string;
+}
+
+export interface Ending extends Advice {
+  /** The text is an instruction to the operator, not an event. */
+  readonly manual?: true;
+}
