@@ -46,8 +46,8 @@ export interface Condition extends Facts {
   /** Stable identifier, such as `fence.device-failed`. A newer daemon may report codes that this version does not define. */
   readonly code: string;
   readonly kind: 'warning' | 'wait';
-  /** `error`: something is wrong now, or will be at the next failure. */
-  readonly severity: 'error' | 'warning';
+  /** `error`: something is wrong now, or will be at the next failure. `info`: a wait that normally ends automatically. */
+  readonly severity: 'error' | 'warning' | 'info';
   readonly area: Area;
   /** The entry in `warnings`, or the `what` of the entry in `waits`. */
   readonly text: string;
