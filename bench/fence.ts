@@ -5,10 +5,10 @@
 import { loadavg } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
+import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
 import { startFence } from '#src/fencing/fencer.ts';
 import type { DatagramSocket, Datagrams } from '#src/host/ports.ts';
 import { type Bmc, startBmc } from '#test/fencing/support/bmc.ts';

@@ -16,7 +16,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'agents/': [...BASE, 'config/', 'libvirt/'],
   'membership/': CORE,
   'fencing/': CORE,
-  'fencing/agents/': CORE,
+  'fencing/agents/': [...CORE, 'fencing/drivers/'],
+  'fencing/drivers/': CORE,
   'resources/': CORE,
   'preflight/': [...BASE, 'agents/', 'config/', 'fencing/', 'libvirt/', 'resources/'],
   'api/': [
@@ -56,6 +57,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/types/',
     'config/',
     'fencing/agents/',
+    'fencing/drivers/',
     'cluster/fence-devices/',
   ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
@@ -110,7 +112,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
   'api/': ['node:http', 'node:stream'],
   'wire/': ['node:crypto'],
-  'fencing/agents/ipmi/lan/': ['node:crypto'],
+  'fencing/drivers/ipmi/lan/': ['node:crypto'],
 };
 const IO_PACKAGES = ['execa', 'pino'];
 
@@ -203,6 +205,16 @@ describe('the house plan', () => {
         .filter((path) => path.startsWith('cluster/') && !allowed.some((prefix) => path.startsWith(prefix)));
     });
     expect(upward).toEqual([]);
+  });
+
+  it('lets only select.ts import from the directory of a fence driver', () => {
+    const leaks = broken((source) => {
+      if (source.path === 'fencing/drivers/select.ts') return [];
+      return source.imports
+        .flatMap((name) => target(source, name) ?? [])
+        .filter((path) => !source.path.startsWith(/^fencing\/drivers\/[^/]+\//.exec(path)?.[0] ?? ''));
+    });
+    expect(leaks).toEqual([]);
   });
 
   it('has no files that import each other in a circle, not even for types', () => {

@@ -10,8 +10,7 @@ import {
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
-import { readsOn } from '#src/fencing/agents/power-reading.ts';
-import { readPower } from '#src/fencing/power-look.ts';
+import { readPower, readsOn } from '#src/fencing/power-look.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Groundworks } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';

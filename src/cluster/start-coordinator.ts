@@ -12,15 +12,14 @@ import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { createDirectiveCounter } from '#src/cluster/ledger/directive-effects.ts';
 import { withForeignFields } from '#src/cluster/ledger/kept-fields.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { bmcTimerReader } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { startFence } from '#src/fencing/fencer.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
-import { bmcTimerReader } from '#src/fencing/read-bmc-timer.ts';
 import { showEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
-
 import type { Merged } from './merge-reports.ts';
 import type { NodeParts } from './parts.ts';
 

@@ -4,7 +4,7 @@
  * shows no sign of life afterwards.
  */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentFailure } from '#src/fencing/agents/answer.ts';
+import type { AgentFailure } from '#src/fencing/drivers/driver.ts';
 import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';

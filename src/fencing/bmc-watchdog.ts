@@ -1,21 +1,31 @@
 /**
- * What the watchdog timer of a BMC tells in the race of two nodes: how long ago its host fed it. Pure.
+ * What the watchdog timer of a BMC tells in the race of two nodes: how long ago its host fed it.
  *
  * A daemon feeds before it shoots, and lets a shot of the other node land first where it finds that it had not fed for
  * `unfedLimit`. So a peer that has not fed for so long, and not since it can know of the loss, has no shot under way and
  * sends none: its turn need not be waited for.
  */
-import type { HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 
-/** A timer that the operating system of the host has started, as its BMC reports it. */
-export interface BmcTimer {
-  readonly initialMs: Millis;
-  readonly remainingMs: Millis;
-}
+import type { HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
+import { fenceDevices } from '#src/fencing/agents/device-list.ts';
+import type { AgentPorts, BmcTimer } from '#src/fencing/drivers/driver.ts';
+import { BUILT_IN, driverOf } from '#src/fencing/drivers/select.ts';
+import type { Millis } from '#src/host/ports.ts';
 
 /** Reads the timer of a node's BMC; words for why not, when none runs or it can't be read. Never rejects. */
 export type ReadBmcTimer = (node: NodeConfig, cancel: AbortSignal) => Promise<BmcTimer | string>;
+
+/** Uses the first fence device of the node whose driver can read the timer. */
+export function bmcTimerReader(ports: AgentPorts): ReadBmcTimer {
+  return async (node, cancel) => {
+    for (const { device } of fenceDevices(node)) {
+      const { readWatchdog } = driverOf(device.agent);
+      if (readWatchdog !== undefined) return readWatchdog(ports, device, cancel);
+    }
+    const capable = BUILT_IN.filter(({ readWatchdog }) => readWatchdog !== undefined);
+    return `only ${capable.map(({ agent }) => agent).join(' or ')} reads it`;
+  };
+}
 
 export interface PeerSilence {
   /** When its last heartbeat came, ms ago. */
@@ -34,7 +44,7 @@ export type TimerVerdict =
 
 type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime'>;
 
-/** Unit of the timer in IPMI. */
+/** The finest resolution of a BMC's timer. */
 const TICK: Millis = 100;
 /** Some BMCs count down in whole seconds. */
 const COARSE_TICK: Millis = 1_000;

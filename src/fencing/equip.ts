@@ -1,4 +1,5 @@
 /** Provides the fence machine with actors, which call the agents, and actions, which report progress. */
+
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -7,10 +8,9 @@ import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
-import { machineClock } from '#src/fencing/machine-clock.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
 import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
 
 export interface Equipment {
   readonly request: FenceRequest;
@@ -188,5 +188,16 @@ function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProg
     reason: context.methods.length === 0 ? nothing : (context.failure?.reason ?? ''),
     round: context.round,
     retryAt,
+  };
+}
+
+/** Names as xstate's `clock` option demands them: both lead to the given clock, none to the timers of Node.js. */
+export function machineClock(clock: Clock): {
+  readonly setTimeout: (fn: () => void, delay: Millis) => Cancel;
+  readonly clearTimeout: (cancel: Cancel | undefined) => void;
+} {
+  return {
+    setTimeout: (fn, delay) => clock.after(delay, fn),
+    clearTimeout: (cancel) => cancel?.(),
   };
 }

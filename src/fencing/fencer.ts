@@ -1,12 +1,11 @@
 /** Carries out one fence: runs the machine on the real ports, tells an observer, knows when no agent runs any more. */
-import { toPromise } from 'xstate';
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import { type SnapshotFrom, toPromise } from 'xstate';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { equippedActor } from './equip.ts';
-import type { FenceEvent } from './fence-machine.ts';
+import type { FenceEvent, fenceMachine } from './fence-machine.ts';
 import type { FenceJob, FenceJobState, FenceProgress, FenceRequest } from './fence-types.ts';
-import { stepOf } from './job-state.ts';
 import { attemptPorts } from './readings.ts';
 
 export interface FencerPorts extends AgentPorts {
@@ -104,4 +103,22 @@ function tracker(): {
       while (running.size > 0) await Promise.allSettled(running);
     },
   };
+}
+
+/** The step a job is in, for status. */
+export function stepOf(snapshot: SnapshotFrom<typeof fenceMachine>): FenceJobState['what'] {
+  if (snapshot.matches('confirmed')) return 'confirmed';
+  if (snapshot.matches('poweringOn')) return 'powering-on';
+  if (snapshot.matches('done')) return 'done';
+  if (snapshot.matches('cancelled')) return 'cancelled';
+  if (snapshot.matches({ trying: 'waiting' })) return 'waiting';
+  if (snapshot.matches({ trying: 'asking' }) || snapshot.matches({ trying: 'heldBack' })) return 'waiting';
+  if (snapshot.matches({ trying: 'announcing' }) || snapshot.matches({ trying: 'unannounced' }))
+    return snapshot.context.attempts === 0 ? 'waiting' : 'backing-off';
+  if (snapshot.matches({ trying: 'helping' })) return 'helped';
+  if (snapshot.matches({ trying: 'settling' })) return 'settling';
+  if (snapshot.matches({ trying: 'lettingIn' })) return 'letting-in';
+  if (snapshot.matches({ trying: 'backingOff' })) return 'backing-off';
+  if (snapshot.matches({ trying: 'verifying' })) return 'verifying';
+  return 'shooting';
 }

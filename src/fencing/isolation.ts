@@ -4,8 +4,8 @@
  * forbid a shot, never grant one.
  */
 import type { FenceMethod } from '#src/config/model.ts';
-import { AGENT_PATH, type AgentPorts } from '#src/fencing/agents/answer.ts';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
+import { checkDevice } from '#src/fencing/agents/calls.ts';
+import { AGENT_PATH, type AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 
 /** `unknown`: this host can't ping. */

@@ -1,6 +1,7 @@
 /** How long a device may need to cut the power, according to its `power_wait` and `power_timeout`. Pure. */
+
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
-import { IPMI_AGENT } from '#src/fencing/agents/ipmi/call.ts';
+import { driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** How long a power-off may take to have an effect: the default `power_timeout` of fence-agents. */
@@ -28,10 +29,10 @@ export function longestPowerWait(nodes: readonly { readonly fence: readonly Fenc
   return powerWait(nodes.flatMap(({ fence }) => fence.flatMap(({ devices }) => devices)));
 }
 
-/** Only the built-in agent is considered: external agents apply these attributes within their own call. */
+/** Skips drivers that apply these attributes within their own call. */
 function longest(devices: readonly FenceDevice[], name: string): Millis {
   const seconds = devices
-    .filter(({ agent }) => agent === IPMI_AGENT)
+    .filter(({ agent }) => !driverOf(agent).waitsForPower)
     .flatMap(({ attributes }) => Object.entries(attributes))
     .filter(([key]) => key.replaceAll('-', '_') === name)
     .map(([, value]) => Number.parseFloat(value))

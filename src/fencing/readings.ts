@@ -1,9 +1,8 @@
 /** Reads the power of all devices of a method: off only when each of them says so. */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentAnswer, AgentPorts } from '#src/fencing/agents/answer.ts';
-import type { AgentAction } from '#src/fencing/agents/input.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
 import { outagesOf, STABLE_FOR, type Trust } from '#src/fencing/agents/outages.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import type { AgentAction, AgentAnswer, AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { PlannedShot } from '#src/fencing/plan.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';

@@ -3,7 +3,7 @@
  * what it was told even when the agent that told it is gone. It can be slow, fail, hang, want another password, say that
  * it has done what it has not, lie, restart, and go down with its host.
  */
-import type { BmcTimer } from '#src/fencing/bmc-watchdog.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { DeviceMode } from './action.ts';
 import type { Timeline } from './clock.ts';

@@ -2,9 +2,8 @@
  * The watchdog of a simulated host. It is hardware: it goes by the world's time while the host or its daemon stands still,
  * and it outlives the daemon; only V before the close, or the loss of power, stops it.
  */
-import type { BmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type { Cancel, Millis, Watchdogs } from '#src/host/ports.ts';
-import { HostError } from '#src/host/ports.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
+import { type Cancel, HostError, type Millis, type Watchdogs } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 

@@ -1,7 +1,7 @@
 /** What counts as the first of the two readings that prove a fence, and what does not. */
 import { expect, test } from 'vitest';
-import type { AgentAnswer } from '#src/fencing/agents/answer.ts';
 import { shoot, verify } from '#src/fencing/attempt.ts';
+import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import type { MethodPlan } from '#src/fencing/plan.ts';
 import type { AttemptPorts } from '#src/fencing/readings.ts';
 import { createClock } from '#src/host/clock.ts';

@@ -1,9 +1,9 @@
 /** Cases in which a device's "off" is no proof, and cases in which it must remain one. Time is simulated. */
 import { describe, expect, test } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentAnswer } from '#src/fencing/agents/answer.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import { look, shoot, verify } from '#src/fencing/attempt.ts';
+import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import { longestRound } from '#src/fencing/one-round.ts';
 import { type MethodPlan, planMethod } from '#src/fencing/plan.ts';
 import { landingTime } from '#src/fencing/power-times.ts';

@@ -1,7 +1,7 @@
 /** One round of <unfence>, with real agents: every device is turned on, and what reads off afterwards has failed. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { unfenceOnce } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { unfenceOnce } from '#src/fencing/unfence.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 

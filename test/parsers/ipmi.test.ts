@@ -1,31 +1,30 @@
 /** Datagrams of a BMC: nothing that is damaged, forged, replayed or meant for another request counts as a response. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { askAbout } from '#src/fencing/agents/ipmi/lan/about.ts';
-import { startSession } from '#src/fencing/agents/ipmi/lan/bmc-session.ts';
+import { startSession } from '#src/fencing/drivers/ipmi/lan/bmc-session.ts';
 import {
   GET_CHASSIS_STATUS,
   readPowerState,
   readWatchdogTimer,
-} from '#src/fencing/agents/ipmi/lan/commands.ts';
-import { fieldOf } from '#src/fencing/agents/ipmi/lan/inventory.ts';
-import type { Link } from '#src/fencing/agents/ipmi/lan/link.ts';
-import { decodeResponse, encodeRequest, type Request } from '#src/fencing/agents/ipmi/lan/message.ts';
+} from '#src/fencing/drivers/ipmi/lan/commands.ts';
+import { askAbout, fieldOf } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
+import type { Link } from '#src/fencing/drivers/ipmi/lan/link.ts';
+import { decodeResponse, encodeRequest, type Request } from '#src/fencing/drivers/ipmi/lan/message.ts';
 import {
   agreedSession,
   type Offer,
   RAKP_2,
   readRakp2,
   readReply,
-} from '#src/fencing/agents/ipmi/lan/rakp.ts';
-import { AUTH_TYPES, type Framing, framingV15, SESSIONLESS } from '#src/fencing/agents/ipmi/lan/rmcp.ts';
+} from '#src/fencing/drivers/ipmi/lan/rakp.ts';
+import { AUTH_TYPES, type Framing, framingV15, SESSIONLESS } from '#src/fencing/drivers/ipmi/lan/rmcp.ts';
 import {
   CIPHER_SUITES,
   type CipherSuite,
   framingV20,
   hmac,
   wrapPayload,
-} from '#src/fencing/agents/ipmi/lan/rmcp-plus.ts';
+} from '#src/fencing/drivers/ipmi/lan/rmcp-plus.ts';
 import { response } from '#test/lab/small-bmc/commands.ts';
 import { damagedBytes, forAll, forAllAsync } from './damaged.ts';
 

@@ -1,5 +1,7 @@
 /** Writes the first cluster.xml of a cluster, from what its administrator has answered. Pure. */
+
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
+import { compatibleDriver } from '#src/fencing/drivers/select.ts';
 import { FOLDER } from './look.ts';
 import type { HostFile } from './place-files.ts';
 
@@ -112,8 +114,7 @@ export function deviceAttributes(
     ip,
     username: user,
     password_script: `/bin/cat ${passwordFile(node)}`,
-    // The agents of fence-agents ask BMCs by IPMI 1.5 unless told otherwise; the built-in one knows better.
-    ...(/^fence_(ipmilan|idrac|ilo[345]|imm)$/.test(agent) && { lanplus: '1' }),
+    ...compatibleDriver(agent)?.setupAttributes?.(agent),
   };
 }
 

@@ -1,6 +1,8 @@
 /** What a host tells of itself before there is a cluster: one script, run by sh here or over ssh, and how its answer reads. */
+
 import { type Interface, parseInterfaces } from '#src/agents/interfaces.ts';
 import { canonicalIp } from '#src/config/address.ts';
+import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
 
 export interface HostLook {
@@ -29,6 +31,7 @@ export const FOLDER = '/etc/picket';
 /** Where root of a bare host finds its programs, also over ssh. */
 export const PATH_LINE =
   'export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+const BMC_PROBES = LOCAL_BMCS.map(({ address }) => address);
 /** Each part has a deadline of its own, so that a libvirt that hangs costs one line of the answer. */
 const SCRIPT = `${PATH_LINE}part() { echo "== $1"; shift; timeout 10 "$@" 2>/dev/null; echo; }
 part name uname -n
@@ -37,7 +40,7 @@ part interfaces ip -json address show up
 for route in $( (ip route show default; ip -6 route show default) 2>/dev/null | sed -n 's/.* via \\([^ ]*\\).*/\\1/p' | sort -u); do
   ping -c 1 -W 1 "$route" >/dev/null 2>&1 && part gateway echo "$route"
 done
-if [ -e /dev/ipmi0 ] || [ -e /dev/ipmi/0 ] || [ -e /dev/ipmidev/0 ]; then part bmc ipmitool lan print; fi
+${BMC_PROBES.map(({ condition, command }) => `if ${condition}; then part bmc ${command}; fi`).join('\n')}
 part guests virsh list --all --name
 part drbd drbdadm sh-resources
 part watchdog ls /dev/watchdog
@@ -65,7 +68,8 @@ export function parseLook(text: string): HostLook {
     (parts.get(part) ?? '').split(/\s+/).filter((word) => word !== '');
   const lines = (part: string): readonly string[] =>
     (parts.get(part) ?? '').split('\n').filter((line) => line !== '');
-  const bmc = canonicalIp(/^IP Address\s*: *(\S+)/m.exec(parts.get('bmc') ?? '')?.[1] ?? '');
+  const addresses = BMC_PROBES.flatMap(({ pattern }) => pattern.exec(parts.get('bmc') ?? '')?.[1] ?? []);
+  const bmc = canonicalIp(addresses[0] ?? '');
   return {
     name: words('name')[0] ?? '',
     isRoot: words('user')[0] === '0',

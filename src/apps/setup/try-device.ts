@@ -3,9 +3,9 @@ import type { FenceTestResult } from '#src/api/types/commands.ts';
 import { fenceTestResult } from '#src/cluster/fence-devices/fence-test-report.ts';
 import { ownIdentity } from '#src/cluster/fence-devices/own-identity.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
-import { type DeviceTest, testDevice } from '#src/fencing/agents/device-test.ts';
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import { type Files, type Millis, NO_LOG } from '#src/host/ports.ts';
 import { type BmcAnswers, deviceAttributes } from './cluster-text.ts';
 

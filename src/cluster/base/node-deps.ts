@@ -40,7 +40,7 @@ export interface NodeDeps {
   readonly initial: DurableState;
   readonly agents: AgentRegistry;
   readonly catalog: AgentCatalog;
-  /** How the watchdog timer of another node's BMC is read; absent: by IPMI. */
+  /** How the watchdog timer of another node's BMC is read; the default is its fence driver. */
   readonly readBmcTimer?: ReadBmcTimer;
   readonly events: EventLog;
   readonly runFolder: string;

@@ -3,11 +3,11 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import { checkDevice, type DeviceCheck } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { checkDevice, type DeviceCheck } from '#src/fencing/agents/device-check.ts';
 import { fenceDevices, type ListedDevice, sameDevice } from '#src/fencing/agents/device-list.ts';
-import { type KeptSessions, keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
+import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
+import { driverOf } from '#src/fencing/drivers/select.ts';
 import { CALLS_PER_SHOT, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -133,7 +133,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   async function getReady(due: Due, ahead: boolean): Promise<void> {
     const { key, device } = due;
     const sessions = ahead
-      ? keepSessions(deps.ports, device, deps.config().heartbeat.deadtime + KEPT_MS)
+      ? driverOf(device.agent).keepSessions?.(deps.ports, device, deps.config().heartbeat.deadtime + KEPT_MS)
       : undefined;
     if (sessions !== undefined) {
       kept.get(key)?.release();

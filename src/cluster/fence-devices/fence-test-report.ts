@@ -1,8 +1,8 @@
 /** Result of the test of a node's fencing, path by path, from what the members found. Pure. */
 
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
-import type { DeviceTest } from '#src/fencing/agents/device-test.ts';
-import { belongsTo, type KnownIdentity } from '#src/fencing/agents/identity.ts';
+import type { DeviceTest } from '#src/fencing/agents/calls.ts';
+import { belongsTo, type KnownIdentity } from '#src/fencing/drivers/identity.ts';
 
 /** Tests that a node has made, or why it has made none. */
 export interface TestsFrom {

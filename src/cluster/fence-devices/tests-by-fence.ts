@@ -1,8 +1,8 @@
 /** A fence shows that its devices work, as a test does. Pure. */
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import type { DeviceTest } from '#src/fencing/agents/calls.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
-import type { DeviceTest } from '#src/fencing/agents/device-test.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** What of a test matters to whoever watches the devices. */

@@ -1,6 +1,7 @@
 /** Reads the watchdog timer of the peer's BMC during a race, until it shows whether the peer can shoot. */
 import type { HeartbeatConfig } from '#src/config/model.ts';
-import { type BmcTimer, judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
+import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { inSeconds } from './messages.ts';
 

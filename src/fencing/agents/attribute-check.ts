@@ -2,16 +2,21 @@
  * Compares the attributes of fence devices with their agents' metadata: for `picket check`. An error is what makes the
  * agent refuse every call; all else is a warning. Pure.
  */
+
 import { oneOf } from '#src/config/attribute-values.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import type { Place, Problems } from '#src/config/problems.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
-import { presentName, withPresentNames } from './former-names.ts';
-import { asLibraryReads, readsByLibrary } from './library-values.ts';
-import type { AgentMetadata, AgentParameter } from './metadata.ts';
-import { type ParameterNames, parameterNames } from './parameter-names.ts';
+import {
+  asLibraryReads,
+  presentName,
+  readsByLibrary,
+  withPresentNames,
+} from '#src/fencing/drivers/attributes.ts';
+import { isBuiltIn } from '#src/fencing/drivers/select.ts';
+import { type AgentMetadata, type AgentParameter, type ParameterNames, parameterNames } from './metadata.ts';
 
 /** Attributes that Picket itself reads: `agent` and `name` of `<fencedevice>`, the others anywhere. */
 const OURS: ReadonlySet<string> = new Set(['name', 'agent', 'action', 'option', 'timeout']);
@@ -140,7 +145,7 @@ function checkValue(
       refused(place, `${label}: ${name} must be ${oneOf(choices)}${shown}`, whenEmpty);
       break;
   }
-  if (type === 'string' && readsByLibrary(agent)) {
+  if (type === 'string' && !isBuiltIn(agent) && readsByLibrary(agent)) {
     const lost = lostOnTheWay(name, value);
     if (lost !== undefined)
       problems.warning(place, `${label}: ${lost.what}, which ${agent} leaves out`, lost.wayOut);

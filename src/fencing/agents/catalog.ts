@@ -1,9 +1,9 @@
 /** Remembers the metadata of each fence agent, so that a failover need not ask. One catalog for the whole daemon. */
 
+import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
+import { driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { ProgramPorts } from './answer.ts';
 import { type AgentMetadata, parseMetadata } from './metadata.ts';
-import { askAgent } from './protocol.ts';
 
 export interface AgentCatalog {
   /**
@@ -68,14 +68,9 @@ export async function describeAgent(
   agent: string,
   timeout: Millis = METADATA_TIMEOUT,
 ): Promise<AgentDescription> {
-  const device = {
-    name: agent,
-    agent,
-    action: 'metadata',
-    attributes: {},
-    timeout,
-  };
-  const answer = await askAgent(ports, device, 'metadata', '');
+  const device = { name: agent, agent, action: 'metadata', attributes: {}, timeout };
+  const answer = await driverOf(agent).ask(ports, device, 'metadata', '');
+  logAnswer(ports.log, device, 'metadata', '', answer);
   if (answer.kind === 'failed') {
     return { kind: answer.failure === 'missing' ? 'missing' : 'silent', reason: answer.reason };
   }

@@ -2,19 +2,17 @@
  * Asks the fence agents, for `picket check`: are they here, can they prove a fence, do they take the attributes that
  * the file gives. Runs agents, but contacts no device: only `metadata` and `validate-all` are called.
  */
+
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import type { Place, Problems } from '#src/config/problems.ts';
+import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
+import { driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { ProgramPorts } from './answer.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
-import { IPMI_AGENT } from './ipmi/call.ts';
-import { needsIpmitool } from './ipmi/settings.ts';
-import type { AgentMetadata } from './metadata.ts';
+import { type AgentMetadata, parameterNames } from './metadata.ts';
 import { installHint, neededPrograms, usesLibrary } from './packages.ts';
-import { parameterNames } from './parameter-names.ts';
-import { askAgent } from './protocol.ts';
 
 export interface AgentCheckPorts extends ProgramPorts {
   /** Whether a file exists on this host. */
@@ -130,7 +128,7 @@ async function checkPrograms(
 ): Promise<void> {
   const names = parameterNames(metadata);
   const { attributes, agent, name } = use.device;
-  if (agent === IPMI_AGENT && !needsIpmitool(attributes)) return;
+  if (driverOf(agent).needsPrograms?.(use.device) === false) return;
   for (const { path, package: packageName } of neededPrograms(metadata, (parameter) =>
     givenValue(attributes, names, parameter),
   )) {
@@ -156,7 +154,8 @@ async function validateAll(
   const validated = new Map<string, Validation>();
   await each([...once], async ([key, use]) => {
     const device = { ...use.device, timeout: VALIDATE_TIMEOUT };
-    const answer = await askAgent(ports, device, 'validate-all', use.node);
+    const answer = await driverOf(device.agent).ask(ports, device, 'validate-all', use.node);
+    logAnswer(ports.log, device, 'validate-all', use.node, answer);
     if (answer.kind !== 'failed') validated.set(key, { kind: 'taken' });
     else if (answer.failure !== 'missing') validated.set(key, { kind: 'refused', reason: answer.reason });
   });

@@ -3,9 +3,8 @@
  * running host and discard power commands, so its "off" counts only once it has been stable for some time.
  */
 import type { FenceDevice } from '#src/config/model.ts';
+import type { AgentAction, AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
-import type { AgentAnswer } from './answer.ts';
-import type { AgentAction } from './input.ts';
 
 /** How long a device must keep reporting "off" after an outage. */
 export const STABLE_FOR: Millis = 30_000;

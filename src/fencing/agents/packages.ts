@@ -1,5 +1,7 @@
 /** Where fence agents, and the programs that they call, come from on Debian: for `picket check`. */
+
 import { didYouMean } from '#src/config/suggest.ts';
+import { BUILT_IN } from '#src/fencing/drivers/select.ts';
 import type { AgentMetadata } from './metadata.ts';
 
 /** All of Debian's fence-agents 4.12; `fence_` left out. */
@@ -58,7 +60,8 @@ export function installHint(agent: string): string {
     const today = DROPPED[name] ?? 'copy it from the old host, and name its absolute path';
     return `fence-agents has dropped it: ${today}`;
   }
-  const near = didYouMean(agent, ['fence_ipmi', ...FENCE_AGENTS, ...OTHER_PACKAGES.keys()]);
+  const builtIn = BUILT_IN.map((driver) => driver.agent);
+  const near = didYouMean(agent, [...builtIn, ...FENCE_AGENTS, ...OTHER_PACKAGES.keys()]);
   return near ?? 'it is none of fence-agents; name an absolute path if it is your own';
 }
 

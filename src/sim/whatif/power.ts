@@ -2,10 +2,12 @@
  * The power of the hosts that are played, and the fence devices of their cluster.xml. A management controller dies with the
  * power of its host; a host on several outlets is off when all of them are.
  */
+
 import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
 import { idleAgent, programOf } from '#src/config/fencing/idle-agents.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
+import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
@@ -93,7 +95,7 @@ function played(device: FenceDevice, node: number, isOneOfSeveral: boolean): Fen
 
 /** With a path even the built-in agent is taken for a program. */
 function agentOf({ agent }: Pick<FenceDevice, 'agent'>): string {
-  return agent === 'fence_ipmi' ? '/usr/sbin/fence_ipmi' : agent;
+  return isBuiltIn(agent) ? `/usr/sbin/${agent}` : agent;
 }
 
 export function createPower({ nodes, host, reaches }: PowerParts): Power {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { agentInput } from '#src/fencing/agents/input.ts';
+import { agentInput } from '#src/fencing/drivers/program/index.ts';
 import { device } from '#test/fencing/support/world.ts';
 
 const of = (attributes: Readonly<Record<string, string>>) =>

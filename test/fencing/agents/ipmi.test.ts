@@ -1,7 +1,7 @@
 /** The real fence_ipmilan and ipmitool against a BMC's real conversation on loopback. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
 import { agentFolder } from '#test/fencing/support/agents.ts';
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';

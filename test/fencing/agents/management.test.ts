@@ -1,6 +1,6 @@
 /** The real fence_redfish and fence_ilo, through the whole fencer, against controllers that speak their protocols. */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
+import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { type Certificate, type Controller, selfSigned } from '#test/fencing/support/management.ts';
 import { startRedfish } from '#test/fencing/support/redfish.ts';

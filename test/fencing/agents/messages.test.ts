@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastOutput } from '#src/fencing/agents/messages.ts';
+import { lastOutput } from '#src/fencing/drivers/output.ts';
 
 const NOISE = `/usr/sbin/fence_ipmilan:5: DeprecationWarning: 'pipes' is deprecated and slated for removal in Python 3.13
   from pipes import quote

@@ -1,6 +1,6 @@
 /** The real fence_apc_snmp against a power strip that speaks SNMP. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
+import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { type Pdu, startPdu } from '#test/fencing/support/pdu.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 

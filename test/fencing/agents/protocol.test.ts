@@ -1,8 +1,8 @@
 import { chmod, readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { AgentAnswer } from '#src/fencing/agents/answer.ts';
-import type { AgentAction } from '#src/fencing/agents/input.ts';
-import { callAgent, readOutcome } from '#src/fencing/agents/protocol.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
+import type { AgentAction, Answer } from '#src/fencing/drivers/driver.ts';
+import { readOutcome } from '#src/fencing/drivers/program/index.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
@@ -14,7 +14,7 @@ const exited = (code: number, stdout = '', stderr = ''): CommandOutcome => ({
   stderr,
 });
 
-function short(answer: AgentAnswer): string {
+function short(answer: Answer): string {
   switch (answer.kind) {
     case 'ok':
       return 'ok';
@@ -70,7 +70,7 @@ test.each<[string, AgentAction, CommandOutcome, string]>([
     'timeout',
   ],
 ])('exit code %s', (_, action, outcome, expected) => {
-  expect(short(readOutcome(outcome, device({ agent: 'fence_x' }), action, 0))).toBe(expected);
+  expect(short(readOutcome(outcome, device({ agent: 'fence_x' }), action))).toBe(expected);
 });
 
 // Real processes: a busy machine may take its time.

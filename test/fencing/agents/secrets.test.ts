@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
-import { redact } from '#src/fencing/agents/secrets.ts';
+import { redact } from '#src/fencing/drivers/output.ts';
 
 test.each([
   'passwd',

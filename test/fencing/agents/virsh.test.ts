@@ -1,6 +1,6 @@
 /** The real fence_virsh over a real ssh login. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
+import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { startVirshHost, type VirshHost } from '#test/fencing/support/virsh-host.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 

@@ -5,7 +5,7 @@ import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FenceDevice } from '#src/config/model.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 

@@ -1,5 +1,5 @@
 /** Stands between the built-in agent and the network: a test sees each datagram, and loses, holds or changes it. */
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Datagrams } from '#src/host/ports.ts';
 import { NO_PROGRAMS, realPorts } from './world.ts';
 

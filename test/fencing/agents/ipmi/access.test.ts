@@ -1,7 +1,7 @@
 /** Who asks a BMC beside its fence agent logs in as that does: with the agent's own defaults, and what it reads of a value. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { ipmiAccess } from '#src/fencing/agents/ipmi/access.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
+import { ipmiAccess } from '#src/fencing/drivers/ipmi/inspect.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 

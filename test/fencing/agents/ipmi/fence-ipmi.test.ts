@@ -1,9 +1,8 @@
 /** The built-in fence_ipmi against OpenIPMI's ipmi_sim on loopback. */
 import { createSocket, type Socket } from 'node:dgram';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { callAgent, checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { checkDevice } from '#src/fencing/agents/device-check.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
 import { agentFolder } from '#test/fencing/support/agents.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { createTap, type Filter, LOSE, only } from '#test/fencing/support/tap.ts';

@@ -1,7 +1,7 @@
 /** How fence_ipmi treats the program that it runs, whatever that does. */
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 

@@ -1,11 +1,11 @@
 /** Sessions that are opened while a node is late: who uses them, and when they end. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { AgentAction } from '#src/fencing/agents/input.ts';
-import { keepSessions } from '#src/fencing/agents/ipmi/open-ahead.ts';
-import { readBmcWatchdog } from '#src/fencing/agents/ipmi/watchdog.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import type { AgentAction } from '#src/fencing/drivers/driver.ts';
+import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
+import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';

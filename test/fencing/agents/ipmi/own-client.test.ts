@@ -1,9 +1,9 @@
 /** fence_ipmi's own sessions with the small BMC, over a network that loses, repeats and changes datagrams. */
 import { describe, expect, test, vi } from 'vitest';
-import { belongsTo } from '#src/fencing/agents/identity.ts';
-import type { AgentAction } from '#src/fencing/agents/input.ts';
-import { lookAtBmc } from '#src/fencing/agents/ipmi/look.ts';
-import { callAgent } from '#src/fencing/agents/protocol.ts';
+import { callAgent } from '#src/fencing/agents/calls.ts';
+import type { AgentAction } from '#src/fencing/drivers/driver.ts';
+import { belongsTo } from '#src/fencing/drivers/identity.ts';
+import { inspectBmc } from '#src/fencing/drivers/ipmi/inspect.ts';
 import { BMC_ONLOOKER } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap, type Filter, LOSE, only, PASS } from '#test/fencing/support/tap.ts';
@@ -218,13 +218,21 @@ test.each([
   [{ username: BMC_ONLOOKER, password: BMC_ONLOOKER, privlvl: 'user' }, 'USER'],
 ])('the test of a device sees without ipmitool what it sees with it: %j', async (attributes, privilege) => {
   const { bmc, tap } = await stage();
-  const own = await lookAtBmc(tap.ports, bmc.ipmi(attributes));
+  const own = await inspectBmc(tap.ports, bmc.ipmi(attributes));
   const serials = ['CHASSIS-0002', 'PRODUCT-0002', 'BOARD-0002'];
-  expect(own).toEqual({ privilege, identity: { guids: ['a123456789abcdefa123456789000002'], serials } });
-  const other = await lookAtBmc(realPorts(), bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' }));
+  const right = privilege === 'USER' ? 'no' : 'yes';
+  expect(own).toEqual({
+    right,
+    privilege,
+    identity: { guids: ['a123456789abcdefa123456789000002'], serials },
+  });
+  const other = await inspectBmc(
+    realPorts(),
+    bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' }),
+  );
   expect(other).toMatchObject({ privilege, identity: { serials } });
   const known = [
-    { node: 'n2', identity: { guids: other?.identity.guids ?? [], serials: [] }, fromItsBmc: true },
+    { node: 'n2', identity: { guids: other?.identity?.guids ?? [], serials: [] }, fromItsBmc: true },
   ];
   expect(belongsTo('n2', own?.identity, known)).toEqual({ kind: 'yes', words: 'same GUID' });
 });

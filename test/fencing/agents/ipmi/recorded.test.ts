@@ -7,8 +7,8 @@ import {
   GET_CHASSIS_STATUS,
   readPowerState,
   setSessionPrivilege,
-} from '#src/fencing/agents/ipmi/lan/commands.ts';
-import { decodeResponse, encodeRequest } from '#src/fencing/agents/ipmi/lan/message.ts';
+} from '#src/fencing/drivers/ipmi/lan/commands.ts';
+import { decodeResponse, encodeRequest } from '#src/fencing/drivers/ipmi/lan/message.ts';
 import {
   agreedSession,
   type Offer,
@@ -19,9 +19,9 @@ import {
   rakp1,
   readRakp2,
   readReply,
-} from '#src/fencing/agents/ipmi/lan/rakp.ts';
-import { AUTH_TYPES, type Framing, framingV15 } from '#src/fencing/agents/ipmi/lan/rmcp.ts';
-import { CIPHER_SUITES, framingV20 } from '#src/fencing/agents/ipmi/lan/rmcp-plus.ts';
+} from '#src/fencing/drivers/ipmi/lan/rakp.ts';
+import { AUTH_TYPES, type Framing, framingV15 } from '#src/fencing/drivers/ipmi/lan/rmcp.ts';
+import { CIPHER_SUITES, framingV20 } from '#src/fencing/drivers/ipmi/lan/rmcp-plus.ts';
 import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
 
 const EXCHANGES = JSON.parse(

@@ -1,6 +1,6 @@
 /** Everything here was said by ipmitool 1.8.19 (with -v) to OpenIPMI's ipmi_sim 2.0.33. */
 import { expect, test } from 'vitest';
-import { readSession, type Said, type Session } from '#src/fencing/agents/ipmi/session.ts';
+import { readSession, type Said, type Session } from '#src/fencing/drivers/ipmi/session.ts';
 
 const CHATTER = `Loading IANA PEN Registry...
 Running Get VSO Capabilities my_addr 0x20, transit 0, target 0x20

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readSettings } from '#src/fencing/agents/ipmi/settings.ts';
+import { readSettings } from '#src/fencing/drivers/ipmi/settings.ts';
 
 const good = (attributes: Readonly<Record<string, string>>) => {
   const reading = readSettings(attributes);

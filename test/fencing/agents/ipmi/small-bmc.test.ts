@@ -1,6 +1,6 @@
 /** The tests' own BMC, driven by the real ipmitool: what other tests rely on is true. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readBmcWatchdog } from '#src/fencing/agents/ipmi/watchdog.ts';
+import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
 import { agentFolder } from '#test/fencing/support/agents.ts';

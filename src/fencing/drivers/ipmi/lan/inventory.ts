@@ -1,4 +1,8 @@
-/** Serial numbers in the inventory of a BMC (Platform Management FRU Information Storage Definition 1.0). */
+/**
+ * Reads a BMC's GUID and the account's privilege (IPMI 2.0, 22.14, 22.20, 22.27), and the serial numbers (Platform
+ * Management FRU Information Storage Definition 1.0).
+ */
+import { APP, LEVELS } from './commands.ts';
 import type { Request, Response } from './message.ts';
 
 export type Ask = (request: Request) => Promise<Response | undefined>;
@@ -22,7 +26,7 @@ const AREAS = [
 ] as const;
 
 /** Those that can be read; none where the BMC has no inventory. */
-export async function readSerials(ask: Ask): Promise<readonly (string | undefined)[]> {
+async function readSerials(ask: Ask): Promise<readonly (string | undefined)[]> {
   const header = await read(ask, 0, UNIT);
   if (header[0] !== 1) return [];
   const serials: (string | undefined)[] = [];
@@ -68,4 +72,34 @@ function unpacked(bytes: Buffer): string {
     return 0x20 + (((low | (high << 8)) >> ((index * 6) & 7)) & 0x3f);
   });
   return String.fromCharCode(...codes);
+}
+
+export interface About {
+  readonly guid: string | undefined;
+  readonly serials: readonly (string | undefined)[];
+  /** Privilege of the session, and the highest that its user may have. */
+  readonly granted: string | undefined;
+  readonly limit: string | undefined;
+}
+
+const GET_SYSTEM_GUID = 0x37;
+const GET_SESSION_INFO = 0x3d;
+const GET_USER_ACCESS = 0x44;
+const THIS_SESSION = 0;
+
+export async function askAbout(ask: Ask): Promise<About> {
+  const data = async (command: number, ...given: readonly number[]): Promise<Buffer> => {
+    const response = await ask({ netFn: APP, command, data: given });
+    return response?.code === 0 ? response.data : Buffer.alloc(0);
+  };
+  const [, , , user, level, channel] = await data(GET_SESSION_INFO, THIS_SESSION);
+  const isKnown = user !== undefined && channel !== undefined;
+  const [, , , access] = isKnown ? await data(GET_USER_ACCESS, channel & 0x0f, user & 0x3f) : [];
+  const guid = (await data(GET_SYSTEM_GUID)).toString('hex');
+  return { guid, serials: await readSerials(ask), granted: privilege(level), limit: privilege(access) };
+}
+
+function privilege(byte: number | undefined): string | undefined {
+  if (byte === undefined || (byte & 0x0f) === 0) return undefined;
+  return LEVELS[byte & 0x0f] ?? 'NO ACCESS';
 }

@@ -7,12 +7,18 @@
  * when it is asked the like again within a minute, and always from then on if it did answer. A BMC that has opened a
  * session and then falls silent is alive: it gets the rest of the device's timeout.
  */
+
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentAnswer, AgentPorts } from '#src/fencing/agents/answer.ts';
-import type { AgentAction, AgentQuestion } from '#src/fencing/agents/input.ts';
+import {
+  type AgentAction,
+  type AgentPorts,
+  type AgentQuestion,
+  type Answer,
+  CALLED_OFF,
+  failed,
+} from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Answer, failed } from './answer.ts';
-import { CALLED_OFF, type Call, type Run, usesIpmitool, withCall } from './call.ts';
+import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
 import type { IpmiOrder } from './ipmitool-call.ts';
 import { ATTENTIVE, firstAnswers, type Listening, PATIENT, quick, UNHURRIED } from './listening.ts';
 import { suitesFor } from './memory.ts';
@@ -37,13 +43,10 @@ interface Task extends Call {
 }
 
 /** Answers what needs no BMC. */
-export function askIpmi({ attributes }: FenceDevice, question: AgentQuestion): AgentAnswer {
-  if (question === 'metadata') return { kind: 'ok', text: IPMI_METADATA, ms: 0 };
+export function askIpmi({ attributes }: FenceDevice, question: AgentQuestion): Answer {
+  if (question === 'metadata') return { kind: 'ok', text: IPMI_METADATA };
   const settings = readSettings(attributes);
-  return {
-    ...(settings.kind === 'unfit' ? failed('refused', settings.reason) : { kind: 'ok', text: '' }),
-    ms: 0,
-  };
+  return settings.kind === 'unfit' ? failed('refused', settings.reason) : { kind: 'ok', text: '' };
 }
 
 /** Never rejects; settles within the device's timeout and the seconds it takes to kill ipmitool. */
@@ -51,15 +54,14 @@ export async function callIpmi(
   ports: AgentPorts,
   device: FenceDevice,
   action: AgentAction,
+  _node: string,
   cancel?: AbortSignal,
-): Promise<AgentAnswer> {
+): Promise<Answer> {
   if (action === 'metadata' || action === 'validate-all') return askIpmi(device, action);
-  const began = ports.clock.now();
   const answer = await withCall(ports, device, cancel, (call) =>
     carryOut({ ...call, order: ORDERS[action] }),
   );
-  const ms = Math.max(0, Math.round(ports.clock.now() - began));
-  return action === 'monitor' && answer.kind === 'power' ? { kind: 'ok', text: '', ms } : { ...answer, ms };
+  return action === 'monitor' && answer.kind === 'power' ? { kind: 'ok', text: '' } : answer;
 }
 
 async function carryOut(call: Task): Promise<Answer> {

@@ -1,11 +1,11 @@
 /** One call of fence_ipmi: what it knows of its BMC, and how long it may take. */
+
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentPorts } from '#src/fencing/agents/answer.ts';
+import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from '#src/fencing/drivers/driver.ts';
+import { lastOutput, seconds } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Failed, failed } from './answer.ts';
 import { type Keeper, keeperOf } from './keeper.ts';
 import { type Learned, recall } from './memory.ts';
-import { passwordOf } from './password.ts';
 import type { Session } from './session.ts';
 import { type IpmiSettings, readSettings } from './settings.ts';
 
@@ -28,8 +28,6 @@ export interface Call {
 
 /** End of one session, or of the attempt at one. `refusal` is for an administrator, where the BMC has refused. */
 export type Run = { readonly kind: 'ran'; readonly session: Session; readonly refusal: string } | Failed;
-
-export const CALLED_OFF = failed('cancelled', 'called off');
 
 export async function withCall<T>(
   ports: AgentPorts,
@@ -65,4 +63,24 @@ export async function withCall<T>(
 /** Whether the call goes through ipmitool from the start. */
 export function usesIpmitool({ settings, learned }: Pick<Call, 'settings' | 'learned'>): boolean {
   return settings.ipmitoolFor !== undefined || learned.foreign;
+}
+
+/** A program that prints the password is run as fence-agents do: by the shell, its output without the line end. */
+export async function passwordOf(
+  ports: AgentPorts,
+  { passwordScript, password }: IpmiSettings,
+  attributes: Readonly<Record<string, string>>,
+  timeout: Millis,
+  cancel: AbortSignal | undefined,
+): Promise<{ readonly kind: 'password'; readonly text: string } | Failed> {
+  if (passwordScript === undefined) return { kind: 'password', text: password };
+  const outcome = await runTool(ports, { file: '/bin/sh', args: ['-c', passwordScript], timeout }, cancel);
+  if (outcome.kind === 'cancelled') return CALLED_OFF;
+  if (outcome.kind === 'timed-out')
+    return failed('timeout', `password_script did not end within ${seconds(timeout)}`);
+  const text = outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trimEnd() : '';
+  if (text !== '') return { kind: 'password', text };
+  const words =
+    outcome.kind === 'exited' ? lastOutput({ stdout: '', stderr: outcome.stderr }, attributes) : '';
+  return failed('refused', `password_script printed no password${words === '' ? '' : `: ${words}`}`);
 }

@@ -1,6 +1,9 @@
-/** Finds, in everything a fence agent wrote, the one line that tells an administrator what is wrong. */
+/** Extracts the cause of a failure from the output of a program, as one line without secrets. */
+
 import { oneLine } from '#src/config/harmless.ts';
-import { redact } from './secrets.ts';
+import { createRedactor, secretsAmong } from '#src/config/secrets/redactor.ts';
+import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import type { Millis } from '#src/host/ports.ts';
 
 const LONGEST_LINE = 300;
 
@@ -109,4 +112,13 @@ function withoutInnards(line: string): string {
   if (host === undefined) return line;
   const what = cause ?? (untrusted === undefined ? silent : 'its certificate is not trusted');
   return `${host} port ${port}: ${what?.trim()}`;
+}
+
+/** The text with `***` for every secret value of these attributes; see createRedactor for the rule. */
+export function redact(text: string, attributes: Readonly<Record<string, string>>): string {
+  return createRedactor(secretsAmong(attributes, isSecretName)).redact(text);
+}
+
+export function seconds(ms: Millis): string {
+  return ms >= 1000 ? `${Math.round(ms / 100) / 10} s` : `${Math.round(ms)} ms`;
 }

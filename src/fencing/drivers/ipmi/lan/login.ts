@@ -1,13 +1,14 @@
 /** Logs in to a BMC: from a new socket to a session with the privilege that cluster.xml asks for. */
+
 import { type Clock, type Datagrams, HostError, type Random } from '#src/host/ports.ts';
 import type { IpmiSettings } from '../settings.ts';
-import { askCapabilities, type Capabilities } from './capabilities.ts';
-import { LEVELS, setSessionPrivilege, USER_LEVEL } from './commands.ts';
+import { APP, LEVELS, setSessionPrivilege, THIS_CHANNEL, USER_LEVEL } from './commands.ts';
 import { type Link, openLink, type Wait } from './link.ts';
 import { foreign, type Login, type NotOpened, type Opened, refused, unanswered } from './login-result.ts';
 import { loginV15, USER_BYTES } from './login-v15.ts';
 import { loginV20 } from './login-v20.ts';
-import { AUTH_TYPES } from './rmcp.ts';
+import { decodeResponse, encodeRequest, hex, type Request, type Response } from './message.ts';
+import { AUTH_TYPES, SESSIONLESS } from './rmcp.ts';
 import { CIPHER_SUITES } from './rmcp-plus.ts';
 
 export interface LanPorts {
@@ -96,4 +97,56 @@ async function raise({ link, level, wait }: Login, opened: Opened): Promise<Open
   if (response?.code === 0) return opened;
   opened.session.close();
   return response === undefined ? unanswered(link) : refused('role');
+}
+
+/** The protocol versions and authentication types that a BMC supports (IPMI 2.0, 22.13). */
+interface Capabilities {
+  readonly kind: 'capabilities';
+  readonly v20: boolean;
+  /** Authentication types of IPMI 1.5, a bit each. */
+  readonly authTypes: number;
+  /** Whether every message of an IPMI 1.5 session is authenticated, and not only the login. */
+  readonly signsAll: boolean;
+}
+
+const ABOUT_V20 = 0x80;
+/** Bits that say that authentication is off for all messages, or for those that a user may send. */
+const UNSIGNED = 0x18;
+
+/**
+ * Asks twice at most, with a wait each. `aboutV20`: the first time also for IPMI 2.0, which an older BMC refuses or
+ * ignores.
+ */
+async function askCapabilities(login: Login, aboutV20: boolean): Promise<Capabilities | NotOpened> {
+  const { link, level, wait } = login;
+  const question = (channel: number): Request => ({ netFn: APP, command: 0x38, data: [channel, level] });
+  const plain = question(THIS_CHANNEL);
+  const first = aboutV20 ? question(ABOUT_V20 | THIS_CHANNEL) : plain;
+  const ask = (questions: readonly Request[], counts: (response: Response) => boolean) =>
+    link.ask(
+      () => {
+        for (const one of questions)
+          link.send(SESSIONLESS.wrap({ sequence: 0, message: encodeRequest(one, 0) }));
+      },
+      (packet) => {
+        const heard = SESSIONLESS.unwrap(packet);
+        const response = heard && decodeResponse(heard.message, plain, 0);
+        return response && counts(response) ? response : undefined;
+      },
+      wait,
+    );
+  const answer = await ask([first], () => true);
+  // After silence the first question goes along: a BMC that is just coming back must not be taken for an old one.
+  const questions = answer === undefined && aboutV20 ? [first, plain] : [plain];
+  const last = answer?.code === 0 ? answer : ((await ask(questions, ({ code }) => code === 0)) ?? answer);
+  if (last === undefined) return unanswered(link, { kind: 'silent' });
+  if (last.code !== 0 || last.data.length < 4)
+    return foreign(`does not tell its capabilities: completion code ${hex(last.code)}`);
+  const types = last.data.readUInt8(1);
+  return {
+    kind: 'capabilities',
+    v20: (types & ABOUT_V20) !== 0,
+    authTypes: types & ~ABOUT_V20,
+    signsAll: (last.data.readUInt8(2) & UNSIGNED) === 0,
+  };
 }

@@ -1,7 +1,8 @@
 /** Gives one order, or takes one reading, in a session that Picket holds itself. */
+
+import { CALLED_OFF, failed } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { failed } from './answer.ts';
-import { CALLED_OFF, type Call, type Run } from './call.ts';
+import type { Call, Run } from './call.ts';
 import type { IpmiOrder } from './ipmitool-call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import {

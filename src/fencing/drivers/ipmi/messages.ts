@@ -1,6 +1,5 @@
 /** Explains to an administrator why a BMC could not be used: what was seen, and what that most often is. */
-import { meaningfulLines } from '#src/fencing/agents/messages.ts';
-import { redact } from '#src/fencing/agents/secrets.ts';
+import { meaningfulLines, redact, seconds } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
 import type { IpmiSettings } from './settings.ts';
@@ -102,8 +101,4 @@ export function noSuite({ host }: IpmiSettings, suites: readonly string[]): stri
 
 export function stalled({ host }: IpmiSettings, waited: Millis): string {
   return `the BMC ${host} opened a session and did not answer in it within ${seconds(waited)}`;
-}
-
-export function seconds(ms: Millis): string {
-  return ms >= 1000 ? `${Math.round(ms / 100) / 10} s` : `${Math.round(ms)} ms`;
 }

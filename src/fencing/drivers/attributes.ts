@@ -1,8 +1,5 @@
-/**
- * Attributes of existing cluster.conf files that today's agents have dropped, not only renamed: they would ignore them.
- * Picket gives them to the agent under the present name. From the tables of fence device parameters of RHEL 5 and 6.
- * Pure.
- */
+/** How the programs of fence-agents read attributes. The dropped names come from the RHEL 5 and 6 manuals. */
+import { programOf } from '#src/config/fencing/idle-agents.ts';
 
 const SNMP = { udpport: 'ipport' };
 const BY_AGENT: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -43,4 +40,14 @@ export function withPresentNames(
     return [present === undefined || given ? name : present, value];
   });
   return Object.fromEntries(renamed);
+}
+
+/** Whether an external agent is assumed to use the fence-agents library. An administrator's own program is not. */
+export function readsByLibrary(agent: string): boolean {
+  return !programOf(agent).startsWith('/');
+}
+
+/** The value as the library reads it: without blanks at the end of the line, then without one pair of quotes. */
+export function asLibraryReads(value: string): string {
+  return value.trimEnd().replace(/^"(.*)"$/, '$1');
 }

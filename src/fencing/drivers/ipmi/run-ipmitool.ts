@@ -1,8 +1,7 @@
 /** Runs ipmitool once for fence_ipmi, within what is left of the device's timeout. */
-import { AGENT_PATH } from '#src/fencing/agents/answer.ts';
+import { CALLED_OFF, type Failed, failed, runTool } from '#src/fencing/drivers/driver.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
-import { type Failed, failed } from './answer.ts';
-import { CALLED_OFF, type Call, type Run } from './call.ts';
+import type { Call, Run } from './call.ts';
 import { type IpmiOrder, ipmitoolCall } from './ipmitool-call.ts';
 import type { Listening } from './listening.ts';
 import { refusal, silence, stalled } from './messages.ts';
@@ -24,17 +23,8 @@ export async function runIpmitool(
   const password = given.text;
   const { args, env, input } = ipmitoolCall(settings, password, suite, listening, order, !learned.noShell);
   const timeout = left();
-  const outcome = await ports.commands.run(
-    {
-      file: settings.program,
-      args,
-      env: { PATH: AGENT_PATH, LC_ALL: 'C', ...env },
-      ...(input === undefined ? {} : { input }),
-      timeout,
-      ...(ports.agentStarted === undefined ? {} : { started: ports.agentStarted }),
-    },
-    cancel,
-  );
+  const command = { file: settings.program, args, env, timeout, ...(input !== undefined && { input }) };
+  const outcome = await runTool(ports, command, cancel);
   if (outcome.kind !== 'exited') return notEnded(outcome, settings, timeout);
   if (input !== undefined && NO_SHELL.test(outcome.stderr)) {
     learned.noShell = true;

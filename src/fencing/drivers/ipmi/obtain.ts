@@ -2,16 +2,25 @@
  * Gets a session that is known to be alive: a kept one, or a new one. A BMC says nothing in a session that it has
  * forgotten. So a kept one is asked something harmless first, and when the answer is overdue a login begins beside it.
  */
+
+import type { FenceDevice } from '#src/config/model.ts';
+import {
+  type AgentPorts,
+  CALLED_OFF,
+  type Failed,
+  failed,
+  type KeptSessions,
+} from '#src/fencing/drivers/driver.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { type Failed, failed } from './answer.ts';
-import { CALLED_OFF, type Call } from './call.ts';
-import type { Live } from './keeper.ts';
+import { type Call, usesIpmitool, withCall } from './call.ts';
+import { keeperOf, type Live } from './keeper.ts';
 import { LEVELS, setSessionPrivilege } from './lan/commands.ts';
 import { logIn } from './lan/login.ts';
 import type { NotOpened } from './lan/login-result.ts';
 import { ATTENTIVE, eachAnswer, firstAnswers, quick } from './listening.ts';
 import { suitesFor } from './memory.ts';
 import { explain, noSession, noSuite, silence, unsent } from './messages.ts';
+import { readSettings } from './settings.ts';
 
 export type Obtained = Live | NotOpened | Failed;
 
@@ -108,4 +117,39 @@ export function whyNot({ settings }: Call, result: NotOpened): string {
 /** End of a call that was cancelled, or whose time is over. */
 export function stopped({ cancel, settings, device }: Call, words: typeof silence): Failed {
   return cancel?.aborted === true ? CALLED_OFF : failed('timeout', words(settings, device.timeout));
+}
+
+/** Returns undefined for a device that is invalid or goes through ipmitool. */
+export function keepSessions(
+  ports: AgentPorts,
+  device: FenceDevice,
+  duration: Millis,
+): KeptSessions | undefined {
+  const settings = readSettings(device.attributes);
+  if (settings.kind === 'unfit' || settings.ipmitoolFor !== undefined) return undefined;
+  const letGo = keeperOf(ports.datagrams, settings).hold();
+  const release = (): void => {
+    disarm();
+    letGo();
+  };
+  const disarm = ports.clock.after(duration, release);
+  return {
+    async open() {
+      await withCall(ports, device, undefined, fill);
+    },
+    release,
+  };
+}
+
+async function fill(call: Call): Promise<void> {
+  const { keeper } = call;
+  while (keeper.wantsMore && keeper.opening === undefined && !usesIpmitool(call)) {
+    const opening = anySession(call, openSession).then((live) => {
+      keeper.opening = undefined;
+      if (live.kind === 'live') keeper.keep(live);
+      return live.kind === 'live';
+    });
+    keeper.opening = opening;
+    if (!(await opening)) return;
+  }
 }

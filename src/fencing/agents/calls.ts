@@ -1,0 +1,93 @@
+/** Calls fence devices through their drivers: a single action, the periodic check, and the test of a device. */
+
+import type { FenceDevice } from '#src/config/model.ts';
+import {
+  type AgentAction,
+  type AgentAnswer,
+  type AgentPorts,
+  type DeviceDetails,
+  logAnswer,
+} from '#src/fencing/drivers/driver.ts';
+import { compatibleDriver, driverOf } from '#src/fencing/drivers/select.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { AgentCatalog } from './catalog.ts';
+import type { ListedDevice } from './device-list.ts';
+import { outagesOf } from './outages.ts';
+
+/** Calls the device's driver (see `FenceDriver.call`) and records outages. */
+export async function callAgent(
+  ports: AgentPorts,
+  device: FenceDevice,
+  action: AgentAction,
+  nodeName: string,
+  cancel?: AbortSignal,
+): Promise<AgentAnswer> {
+  const began = ports.clock.now();
+  const result = await driverOf(device.agent).call(ports, device, action, nodeName, cancel);
+  const answer = { ...result, ms: Math.max(0, Math.round(ports.clock.now() - began)) };
+  logAnswer(ports.log, device, action, nodeName, answer);
+  outagesOf(ports.clock, device, nodeName).record(action, answer);
+  return answer;
+}
+
+export type DeviceCheck =
+  | {
+      readonly ok: true;
+      /** Undefined when the agent can't tell. */
+      readonly power: 'on' | 'off' | undefined;
+      readonly ms: Millis;
+    }
+  /** `reason` is one line for an administrator, without secrets. */
+  | { readonly ok: false; readonly reason: string; readonly ms: Millis };
+
+/**
+ * Asks the device by `status`, or by `monitor` when the agent says that it has no status. Changes nothing on the
+ * device. Never rejects; settles within twice the device's timeout. With the daemon's catalog it also fetches the
+ * metadata that a failover will need.
+ */
+export async function checkDevice(
+  ports: AgentPorts & { readonly catalog?: AgentCatalog },
+  device: FenceDevice,
+  nodeName: string,
+  cancel?: AbortSignal,
+): Promise<DeviceCheck> {
+  const metadata = await ports.catalog?.metadata(device.agent);
+  const action = metadata === undefined || metadata.actions.has('status') ? 'status' : 'monitor';
+  const answer = await callAgent(ports, device, action, nodeName, cancel);
+  switch (answer.kind) {
+    case 'ok':
+      return { ok: true, power: undefined, ms: answer.ms };
+    case 'power':
+      return { ok: true, power: answer.on ? 'on' : 'off', ms: answer.ms };
+    case 'failed':
+      return { ok: false, reason: answer.reason, ms: answer.ms };
+  }
+}
+
+/** Result of the test on one node. Plain data: it travels to the coordinator. */
+export interface DeviceTest extends DeviceDetails {
+  readonly device: string;
+  readonly method: string;
+  /** Whether the login worked and the device told its status. */
+  readonly ok: boolean;
+  /** Reason when not ok; else empty. */
+  readonly why: string;
+  /** Undefined when the device can't tell. */
+  readonly power: 'on' | 'off' | undefined;
+  /** How long the `status` call took. */
+  readonly ms: Millis;
+}
+
+/** Tests a device without switching it. Never rejects; settles within twice the device's timeout and a minute. */
+export async function testDevice(
+  ports: AgentPorts & { readonly catalog?: AgentCatalog },
+  { label, method, device }: ListedDevice,
+  nodeName: string,
+): Promise<DeviceTest> {
+  const unseen = { right: 'unseen', privilege: undefined, identity: undefined } as const;
+  const about = { device: label, method };
+  const check = await checkDevice(ports, device, nodeName);
+  if (!check.ok) return { ...about, ...unseen, ok: false, why: check.reason, power: undefined, ms: check.ms };
+  const found = { ...about, ok: true, why: '', power: check.power, ms: check.ms };
+  return { ...found, ...((await compatibleDriver(device.agent)?.inspect?.(ports, device)) ?? unseen) };
+}

@@ -1,0 +1,164 @@
+/** The interface between fencing and the protocol of a fence device, and the helpers that all drivers share. */
+
+import type { FenceDevice } from '#src/config/model.ts';
+import type {
+  Clock,
+  Command,
+  CommandOutcome,
+  Commands,
+  Datagrams,
+  Files,
+  Log,
+  Millis,
+  ProcessId,
+  Random,
+} from '#src/host/ports.ts';
+import type { Identity } from './identity.ts';
+
+export interface FenceDriver {
+  /** Never rejects. Settles within the device's timeout plus the time needed to kill a child process. */
+  call(
+    ports: AgentPorts,
+    device: FenceDevice,
+    action: AgentAction,
+    node: string,
+    cancel?: AbortSignal,
+  ): Promise<Answer>;
+  /** Like `call`, but does not contact the device. */
+  ask(ports: ProgramPorts, device: FenceDevice, question: AgentQuestion, node: string): Promise<Answer>;
+  /** Whether `call` applies `power_wait` and `power_timeout`. If it does not, the fence job applies them. */
+  readonly waitsForPower: boolean;
+  /** Whether the device needs the programs that the agent's metadata lists. The default is true. */
+  readonly needsPrograms?: (device: FenceDevice) => boolean;
+  /** Keeps sessions open for at most `duration`, so that a fence needs no login. */
+  readonly keepSessions?: (
+    ports: AgentPorts,
+    device: FenceDevice,
+    duration: Millis,
+  ) => KeptSessions | undefined;
+  /** Returns the BMC's watchdog timer, or the reason why it is unusable. Never rejects. */
+  readonly readWatchdog?: (
+    ports: AgentPorts,
+    device: FenceDevice,
+    cancel: AbortSignal,
+  ) => Promise<BmcTimer | string>;
+}
+
+/** A driver that implements a protocol. Its additional capabilities also serve external agents with that protocol. */
+export interface BuiltInDriver extends FenceDriver {
+  /** The value of `agent` in cluster.xml that selects this driver. */
+  readonly agent: string;
+  /** Names of the agents that use this protocol, including `agent`. */
+  readonly compatibleAgents: ReadonlySet<string>;
+  /** Returns undefined if the device cannot be queried. Never rejects, and settles within a minute. */
+  readonly inspect?: (ports: AgentPorts, device: FenceDevice) => Promise<DeviceDetails | undefined>;
+  /** Attributes that `picket init` adds to a device with this agent. */
+  readonly setupAttributes?: (agent: string) => FenceDevice['attributes'];
+  readonly localBmc?: LocalBmc;
+}
+
+export interface KeptSessions {
+  /** Opens the sessions that a fence needs. Sends no power command and never rejects. */
+  open(): Promise<void>;
+  release(): void;
+}
+
+/** A timer that the host's operating system has started. */
+export interface BmcTimer {
+  readonly initialMs: Millis;
+  readonly remainingMs: Millis;
+}
+
+export interface DeviceDetails {
+  /** Whether the account may switch the power. */
+  readonly right: 'yes' | 'no' | 'unseen';
+  readonly privilege: string | undefined;
+  /** The machine that contains the device. */
+  readonly identity: Identity | undefined;
+}
+
+/** Access to a host's own BMC, which needs no credentials. */
+export interface LocalBmc {
+  /** Setup runs `command` in a shell if `condition` holds. The first group of `pattern` is the BMC's address. */
+  readonly address: { readonly condition: string; readonly command: string; readonly pattern: RegExp };
+  /** Never rejects. */
+  guid(files: Pick<Files, 'stat'>, commands: Commands): Promise<string | undefined>;
+}
+
+/** Actions that an agent answers without its device. */
+export type AgentQuestion = 'metadata' | 'validate-all';
+
+export type AgentAction = 'off' | 'on' | 'status' | 'monitor' | 'reboot' | AgentQuestion;
+
+/** What it takes to run an agent that is a program. */
+export interface ProgramPorts {
+  readonly commands: Commands;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Told each agent's process group as soon as it runs, so that it can be noted on disk. */
+  readonly agentStarted?: (process: ProcessId) => void;
+}
+
+export interface AgentPorts extends ProgramPorts {
+  readonly datagrams: Datagrams;
+  readonly random: Random;
+  /** A built-in driver must await this before it sends a power command or returns a result; see StallCheck. */
+  readonly confirmed?: () => Promise<void> | undefined;
+}
+
+export type AgentFailure =
+  /** The program does not exist, or can't be run. */
+  | 'missing'
+  /** The agent did not end within the device's timeout; it and its children were killed. What it did is unknown. */
+  | 'timeout'
+  /** The device gave no sign of life, so it was told nothing. */
+  | 'silent'
+  /** The agent refused, or its attributes can't be given to it. */
+  | 'refused'
+  /** The answer contradicts itself or is not in the protocol. */
+  | 'garbage'
+  | 'signal'
+  | 'cancelled';
+
+export type Answer =
+  /** Success of any action but status; `text` is standard output. `readOff`: the agent read "off" after the order. */
+  | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
+  /** Power as read by status. */
+  | { readonly kind: 'power'; readonly on: boolean }
+  /** `reason` is one line for an administrator, without secrets. */
+  | { readonly kind: 'failed'; readonly failure: AgentFailure; readonly reason: string };
+
+/** An answer with the duration of its call. */
+export type AgentAnswer = Answer & { readonly ms: Millis };
+
+/** Where agents are looked for when the device names no absolute path. */
+export const AGENT_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+
+export type Failed = Extract<Answer, { readonly kind: 'failed' }>;
+
+export function failed(failure: AgentFailure, reason: string): Failed {
+  return { kind: 'failed', failure, reason };
+}
+
+export const CALLED_OFF = failed('cancelled', 'called off');
+
+/** Runs a program in the environment of fence agents, and reports its process to `agentStarted`. */
+export function runTool(
+  { commands, agentStarted }: Pick<ProgramPorts, 'commands' | 'agentStarted'>,
+  command: Omit<Command, 'env'> & Partial<Pick<Command, 'env'>>,
+  cancel?: AbortSignal,
+): Promise<CommandOutcome> {
+  const env = { PATH: AGENT_PATH, LC_ALL: 'C', ...command.env };
+  return commands.run({ ...command, env, ...(agentStarted && { started: agentStarted }) }, cancel);
+}
+
+export function logAnswer(
+  log: Log,
+  device: FenceDevice,
+  action: AgentAction,
+  node: string,
+  answer: Answer,
+): void {
+  const shown = answer.kind === 'ok' ? { ...answer, text: '' } : answer;
+  log.debug({ device: device.name, agent: device.agent, action, node, ...shown }, 'fence agent answered');
+}
