@@ -1,77 +1,83 @@
-/** Three groups of tests: the simulator's, everything else that can run side by side, and real clusters, a few at a time. */
+/** The test projects. test/run.ts assigns them to `npm test` and `npm run test:integration`. */
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { LAB_STORIES } from './test/thorough.ts';
 
-/** Real daemons in real time. Each file has networks and folders of its own; most of the time they wait. */
-const WHOLE = ['daemon', 'demo', 'integration', 'lab'].map((area) => `test/${area}/**/*.test.ts`);
-/** They compute, in simulated time: run.ts plays them behind the others. */
-const SIMULATED = 'test/sim/**/*.test.ts';
-/** Virtual machines take many minutes: npm run test:lab. */
-const LAB = 'test/vm/**';
+/** Tests of single modules that need root or a Debian package. */
+const PROGRAMS = [
+  'test/agents/{ocf,systemd}.test.ts',
+  'test/agents/mapped/{address,filesystem,metadata,servers}.test.ts',
+  'test/cli/{check-and-keygen,manual,picket,report,test-command}.test.ts',
+  'test/config/schema.test.ts',
+  'test/config/import/{fencing,haresources}.test.ts',
+  'test/fencing/**/{all-agents,check-agents,existing-files,fence-ipmi,ipmi,management,own-client,pdu,virsh}.test.ts',
+  'test/host/{kernel,lost-routes}.test.ts',
+  'test/monitoring/*.test.ts',
+  'test/packages.test.ts',
+  'test/preflight/guests/newer-images.test.ts',
+  'test/resources/node/{local-services,local-strays}.test.ts',
+  'test/web/program.test.ts',
+];
+/** Real daemons that need root, a Debian package or the npm registry. */
+const CLUSTERS = [
+  'test/{integration,lab}/**/*.test.ts',
+  'test/daemon/{drbd,ledger,package,released-state,signals,strangers,systemd}.test.ts',
+];
+const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
+/** Searches that take minutes of CPU time, but no real time. */
+const EXHAUSTIVE = [
+  'test/sim/{sabotage-runs,seeds}.test.ts',
+  'test/resources/rules/service-machine-walk.test.ts',
+  'test/cluster/commands/commands-while-fencing.test.ts',
+];
 
-/** Minutes each, and short to read: begun last, as vitest orders files by their size, they would run alone in the end. */
+/** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(bmc|duel|return|methods)|membership-3|guest-(migration|agent|guard)|guests-(behind|migration|source-dies|drbd-migration|drbd-cut))\.test/;
+  /(fencing-(bmc|duel|return|methods)|membership-3|guest-(migration|agent|guard)|guests-(behind|migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    const long = sorted.filter(({ moduleId }) => LONG.test(moduleId));
-    const rest = sorted.filter(({ moduleId }) => !LONG.test(moduleId));
-    const first = rest.findIndex(({ project }) => project.name === 'whole');
-    return first < 0 ? [...rest, ...long] : rest.toSpliced(first, 0, ...long);
+    const isLong = ({ moduleId }: TestSpecification): number => Number(LONG.test(moduleId));
+    const groupOf = ({ project }: TestSpecification): number => project.config.sequence.groupOrder;
+    return (await super.sort(files)).toSorted((a, b) => groupOf(a) - groupOf(b) || isLong(b) - isLong(a));
   }
 }
+
+/** Modules of src hold no state that tests could leak to each other, so the files share them. */
+const COMPUTING = { maxWorkers: '100%', isolate: false, sequence: { groupOrder: 0 } };
+
+/** Real daemons mostly wait. With more than three files on two CPUs, healthy nodes would appear dead. */
+const REAL_TIME = {
+  globalSetup: 'test/lab/install.ts',
+  maxWorkers: 3,
+  sequence: { groupOrder: 1 },
+};
 
 export default defineConfig({
   test: {
     reporters: ['default', './test/reporter.ts'],
     setupFiles: ['./test/each-file.ts'],
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
     sequence: { sequencer: LongestFirst },
     projects: [
       {
-        extends: true,
-        test: {
-          name: 'simulated',
-          include: [SIMULATED],
-          maxWorkers: '100%',
-          isolate: false,
-          // They get what the others leave of the processors.
-          testTimeout: 900_000,
-          sequence: { groupOrder: 0 },
-        },
+        name: 'unit',
+        include: ['test/**/*.test.ts'],
+        exclude: [...PROGRAMS, ...CLUSTERS, ...LOOPBACK, ...EXHAUSTIVE, 'test/vm/**'],
+        ...COMPUTING,
       },
+      { name: 'loopback', include: LOOPBACK, exclude: CLUSTERS, ...REAL_TIME },
+      { name: 'programs', include: PROGRAMS, ...COMPUTING },
       {
-        extends: true,
-        test: {
-          name: 'parts',
-          include: ['test/**/*.test.ts'],
-          exclude: [...WHOLE, LAB, SIMULATED],
-          // They compute; by itself vitest leaves one processor idle.
-          maxWorkers: '100%',
-          // Modules of src keep nothing but answers that never change, or what belongs to one host: no need to read them anew.
-          isolate: false,
-          sequence: { groupOrder: 0 },
-        },
+        name: 'clusters',
+        include: CLUSTERS,
+        exclude: LAB_STORIES.map((name) => `test/integration/${name}.test.ts`),
+        ...REAL_TIME,
       },
-      {
-        extends: true,
-        test: {
-          name: 'whole',
-          include: WHOLE,
-          exclude: LAB_STORIES.map((name) => `test/integration/${name}.test.ts`),
-          globalSetup: 'test/lab/install.ts',
-          // More would make each other's healthy nodes look dead, on a machine with two processors.
-          maxWorkers: 3,
-          testTimeout: 180_000,
-          hookTimeout: 180_000,
-          sequence: { groupOrder: 1 },
-        },
-      },
-    ],
+      // These run at the lowest priority, next to the real clusters.
+      { name: 'exhaustive', include: EXHAUSTIVE, ...COMPUTING, testTimeout: 1_800_000 },
+    ].map((test) => ({ extends: true, test })),
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['text-summary', 'html'] },
   },
 });

@@ -44,7 +44,7 @@ describe('a failed test file', () => {
       await writeFile(`${root}/${name}.test.js`, PREAMBLE + body);
     const common = { globals: true, isolate: false, maxWorkers: 1, setupFiles: [`${HERE}/each-file.ts`] };
     const projects = [
-      { test: { ...common, name: 'whole', exclude: ['simulated-*'] } },
+      { test: { ...common, name: 'clusters', exclude: ['simulated-*'] } },
       { test: { ...common, name: 'simulated', include: ['simulated-*'] } },
     ];
     const config = { test: { reporters: [`${HERE}/reporter.ts`], projects } };

@@ -1,13 +1,13 @@
 /**
- * `npm test`: installs what the tests need of Debian, then form, types, lint, dead code and all tests.
+ * Runs a test suite. `quick` (`npm test`) is the linters, the type checker and all tests that need neither root nor Debian
+ * packages. `integration` (`npm run test:integration`) installs those packages and runs the rest.
  *
- * Arguments are passed on to vitest. The exit code is 0 only if every step passed; the last line printed is always
- * `N passed, M failed`, where a failed step counts as one failure. The simulator's tests, which know no real time, run beside
- * the others on what these leave of the processors. A file that only missed deadlines is rerun alone (again.ts), and the line
- * before the last counts the reruns.
+ * Further arguments are passed to vitest, and select from all projects. The last line is always `N passed, M failed`, where a
+ * failed check counts as one failure. A file that only missed deadlines is rerun alone (again.ts).
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { type Again, readAgain } from './again.ts';
 import { installPackages } from './packages.ts';
 
@@ -26,7 +26,7 @@ const PACKAGES = [
   // Packages are made with these; man pages and completion are tried in them.
   ...['rpm', 'groff-base', 'bash-completion', 'fish', 'zsh'],
 ];
-const COUNTS = /^(\d+) passed, (\d+) failed(.*)$/;
+const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
 
 interface Step {
   readonly name: string;
@@ -82,21 +82,26 @@ function run([file, ...args]: Step['command'], show: boolean): Promise<Result> {
   });
 }
 
-installPackages(PACKAGES);
-let failed = 0;
-for (const step of STEPS) {
-  const { ok, output } = await run(step.command, false);
-  console.log(`${ok ? 'ok    ' : 'FAILED'} ${step.name}`);
-  if (ok) continue;
-  failed += 1;
-  process.stdout.write(output);
+/** Returns the names of the checks that failed. */
+async function runChecks(): Promise<readonly string[]> {
+  const failures: string[] = [];
+  for (const step of STEPS) {
+    const { ok, output } = await run(step.command, false);
+    console.log(`${ok ? 'ok    ' : 'FAILED'} ${step.name}`);
+    if (ok) continue;
+    failures.push(step.name);
+    process.stdout.write(output);
+  }
+  return failures;
 }
 
 interface Counts {
   readonly passed: number;
   readonly failed: number;
-  readonly rest: string;
+  readonly skipped: number;
   readonly again: readonly Again[];
+  /** vitest's line for each failed test. They are repeated at the end, where a truncated log still has them. */
+  readonly failures: readonly string[];
 }
 
 function countsOf({ ok, output }: Result): Counts {
@@ -106,8 +111,20 @@ function countsOf({ ok, output }: Result): Counts {
     passed: Number(counts?.[1] ?? 0),
     // vitest may also fail without a failed test: no test found, or a crash.
     failed: !ok && failedTests === 0 ? 1 : failedTests,
-    rest: counts?.[3] ?? '',
+    skipped: Number(counts?.[3] ?? 0),
     again: readAgain(output),
+    failures: stripVTControlCharacters(output).match(/^ FAIL .*(\n.*Error.*)?/gm) ?? [],
+  };
+}
+
+function sum(runs: readonly Counts[]): Counts {
+  const total = (key: 'passed' | 'failed' | 'skipped'): number => runs.reduce((n, one) => n + one[key], 0);
+  return {
+    passed: total('passed'),
+    failed: total('failed'),
+    skipped: total('skipped'),
+    again: runs.flatMap(({ again }) => again),
+    failures: runs.flatMap(({ failures }) => failures),
   };
 }
 
@@ -115,26 +132,27 @@ async function vitest(...args: readonly string[]): Promise<Counts> {
   return countsOf(await run(['vitest', 'run', ...args], true));
 }
 
-async function playAll(): Promise<Counts> {
-  const behind = run(['nice', '-n', '19', 'vitest', 'run', '--project', 'simulated'], false);
-  const real = await vitest('--project', 'parts', '--project', 'whole');
-  const result = await behind;
+async function runQuick(): Promise<Counts> {
+  const failures = await runChecks();
+  const tests = await vitest('--project', 'unit', '--project', 'loopback');
+  return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
+}
+
+/** The exhaustive tests do not depend on real time, so they use the CPU time that the others leave. */
+async function runIntegration(): Promise<Counts> {
+  const background = run(['nice', '-n', '19', 'vitest', 'run', '--project', 'exhaustive'], false);
+  const real = await vitest('--project', 'programs', '--project', 'clusters');
+  const result = await background;
   print(result.output);
-  const simulated = countsOf(result);
-  return {
-    passed: real.passed + simulated.passed,
-    failed: real.failed + simulated.failed,
-    rest: real.rest + simulated.rest,
-    again: [...real.again, ...simulated.again],
-  };
+  return sum([real, countsOf(result)]);
 }
 
 /** More than a busy machine explains. */
 const MOST_AGAIN = 8;
 
 /** Reruns each file that only missed deadlines, alone. In the result, `again` lists the files that were rerun. */
-async function playAgain(first: Counts): Promise<Counts> {
-  let { passed, failed } = first;
+async function rerun(first: Counts): Promise<Counts> {
+  let { passed, failed, failures } = first;
   if (first.again.length > MOST_AGAIN) return { ...first, again: [] };
   for (const { file, ...before } of first.again) {
     console.log(`\n${file} missed a deadline (see above); rerunning it alone`);
@@ -142,13 +160,17 @@ async function playAgain(first: Counts): Promise<Counts> {
     console.log(`${file} alone: ${alone.passed} passed, ${alone.failed} failed\n`);
     passed += alone.passed - before.passed;
     failed += alone.failed - before.failed;
+    failures = [...failures.filter((line) => !line.includes(file)), ...alone.failures];
   }
-  return { ...first, passed, failed };
+  return { ...first, passed, failed, failures };
 }
 
-const args = process.argv.slice(2);
-const tests = await playAgain(await (args.length === 0 ? playAll() : vitest(...args)));
-failed += tests.failed;
+const [suite, ...args] = process.argv.slice(2);
+if (suite === 'integration') installPackages(PACKAGES);
+const runSuite = suite === 'integration' ? runIntegration : runQuick;
+const first = await (args.length === 0 ? runSuite() : vitest(...args));
+const { passed, failed, skipped, again, failures } = await rerun(first);
 process.exitCode = failed === 0 ? 0 : 1;
-console.log(`Reruns after a missed deadline: ${tests.again.length}`);
-console.log(`${tests.passed} passed, ${failed} failed${tests.rest}`);
+for (const line of failures) console.log(line);
+console.log(`Reruns after a missed deadline: ${again.length}`);
+console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);

@@ -1,10 +1,10 @@
 /**
- * `npm run test:lab` plays the longest stories of real clusters in full. `npm test` has minutes for all, and plays a part of
+ * `npm run test:lab` plays the longest stories of real clusters in full. `npm run test:integration` has minutes for all, and plays a part of
  * each, which is enough to notice that something broke.
  */
 export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 
-/** Stories that `npm test` leaves out. */
+/** Tests that only `npm run test:lab` runs. */
 export const LAB_STORIES: readonly string[] = ['node-add', 'guest-definitions'];
 
 /** Beginnings of their files' names in test/integration: these need no virtual machines. */

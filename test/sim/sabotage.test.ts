@@ -1,17 +1,12 @@
-/**
- * The simulator must be able to fail: with one safety measure of the product switched off, it has to notice, by the rule
- * that the measure is there for. Each sabotage runs in a process of its own; see tools/sabotage.
- */
+/** The sabotages of tools/sabotage still apply to the code. sabotage-runs.test.ts runs them. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
-import { availableParallelism, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { runSimulation } from '#src/sim/scenario/run.ts';
 import { findSabotage, SABOTAGES } from '../../tools/sabotage/list.ts';
-import { readSeeds, runSabotages } from '../../tools/sabotage/run.ts';
+import { readSeeds } from '../../tools/sabotage/run.ts';
 import { filesOf, type Sabotage, sabotaged } from '../../tools/sabotage/sabotage.ts';
 
 const PLAIN: Sabotage = {
@@ -73,19 +68,6 @@ describe('the list of sabotages', () => {
   test('is known to nobody in the product', () => {
     const knowing = sources().filter((path) => /sabotage/i.test(readFileSync(`src/${path}`, 'utf8')));
     expect(knowing).toEqual([]);
-  });
-});
-
-describe('the simulator', () => {
-  test('notices every sabotage, by a rule that it breaks', { timeout: 3_000_000 }, async () => {
-    const { summary, trials } = await runSabotages(['all'], { jobs: availableParallelism() });
-    expect(summary.missed.map((name) => trials.find((trial) => trial.name === name))).toEqual([]);
-    expect(summary).toMatchObject({ sabotages: SABOTAGES.length, caught: SABOTAGES.length });
-  });
-
-  test('notices nothing where nothing is wrong', async () => {
-    const { violation } = await runSimulation(randomSimulation(1));
-    expect(violation).toBeUndefined();
   });
 });
 

@@ -280,7 +280,6 @@ describe('every reachable entry of a service on two nodes', () => {
       expect([...reached].sort()).toEqual([...STATES].sort());
       expect(seen.size).toBeGreaterThan(200);
     },
-    300_000,
   );
 });
 

@@ -1,0 +1,66 @@
+/** A cluster of release eb1dfd59 and the current code: each daemon obeys the other, and each command line works with both. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+import { PICKET_HOME } from '#test/lab/install.ts';
+import { run } from '#test/lab/run.ts';
+import { installReleased } from '#test/released/install.ts';
+import { createCluster, type Daemon } from './harness.ts';
+
+const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({ owner }) => owner);
+
+test.each([
+  ['coordinator', 'n1'],
+  ['member', 'n2'],
+])('the %s runs the release', async (_, old) => {
+  const cluster = await createCluster();
+  const released = `${cluster.folder}/released`;
+  installReleased(released, 'eb1dfd59');
+  const optionsOf = (node: string) => (node === old ? { picketd: `${released}/bin/picketd` } : {});
+  const [n1, n2] = await cluster.startPair(optionsOf('n2'), optionsOf('n1'));
+
+  /** Uses the command line of the other version, as between a package upgrade and the restart of the daemon. */
+  async function picket(node: string, ...args: string[]): Promise<string> {
+    const program = `${node === old ? PICKET_HOME : released}/bin/picket`;
+    const { code, stdout, stderr } = await run([program, '--socket', cluster.socket(node), ...args]);
+    expect(code, `picket ${args.join(' ')} on ${node}: ${stdout}${stderr}`).toBe(0);
+    return stdout;
+  }
+
+  // The member forwards these commands to the coordinator.
+  await picket('n2', 'relocate', 'a', 'n2');
+  await picket('n2', 'disable', 'b');
+  await picket('n2', 'standby', 'n1');
+  expect(await owners(n1)).toEqual(['n2', null]);
+  for (const node of ['n1', 'n2']) {
+    expect(await picket(node, 'why', 'b')).toContain('disabled');
+    expect(await picket(node, 'status')).toContain('standby');
+    expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
+  }
+  await picket('n2', 'online', 'n1');
+  await picket('n2', 'enable', 'b', 'n1');
+
+  const next = `${cluster.folder}/next.xml`;
+  const text = await readFile(cluster.config, 'utf8');
+  await writeFile(next, text.replace('config_version="1"', 'config_version="2"'));
+  await picket('n2', 'config', 'push', next);
+  for (const node of ['n1', 'n2'])
+    expect(await picket(node, 'config', 'show')).toContain('config_version="2"');
+
+  // Each version fences the other and takes over its service.
+  for (const [victim, survivor] of [
+    ['n2', 'n1'],
+    ['n1', 'n2'],
+  ] as const) {
+    await cluster.cutPower(victim);
+    const daemon = survivor === 'n1' ? n1 : n2;
+    await daemon.statusWhere(`everything runs on ${survivor}`, ({ services }) =>
+      services.every(({ state, owner }) => state === 'started' && owner === survivor),
+    );
+    for (const service of ['service:a', 'service:b'])
+      expect(await cluster.processes(service)).toEqual([expect.stringMatching(`^${survivor} `)]);
+    if (victim === 'n1') break;
+    await cluster.start('n2', { ...optionsOf('n2'), boot: 2 });
+    await n1.statusWhere('n2 has rejoined', ({ view }) => view?.members.length === 2);
+  }
+  expect((await cluster.shots()).filter((shot) => shot.startsWith('off'))).toEqual(['off n2', 'off n1']);
+});

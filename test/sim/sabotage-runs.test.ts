@@ -1,0 +1,23 @@
+/**
+ * The simulator must be able to fail: with one safety measure switched off, it has to report the rule that the measure
+ * protects. Each sabotage runs in its own process; see tools/sabotage.
+ */
+import { availableParallelism } from 'node:os';
+import { describe, expect, test } from 'vitest';
+import { randomSimulation } from '#src/sim/scenario/random.ts';
+import { runSimulation } from '#src/sim/scenario/run.ts';
+import { SABOTAGES } from '../../tools/sabotage/list.ts';
+import { runSabotages } from '../../tools/sabotage/run.ts';
+
+describe('the simulator', () => {
+  test('notices every sabotage, by a rule that it breaks', { timeout: 3_000_000 }, async () => {
+    const { summary, trials } = await runSabotages(['all'], { jobs: availableParallelism() });
+    expect(summary.missed.map((name) => trials.find((trial) => trial.name === name))).toEqual([]);
+    expect(summary).toMatchObject({ sabotages: SABOTAGES.length, caught: SABOTAGES.length });
+  });
+
+  test('notices nothing where nothing is wrong', async () => {
+    const { violation } = await runSimulation(randomSimulation(1));
+    expect(violation).toBeUndefined();
+  });
+});
