@@ -1,3 +1,4 @@
+/** Collects the status of a running node from its parts. status/builder.ts builds the document. */
 import type { DegradedStatus, StatusDocument, Wait, Warning } from '#src/api/types/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';

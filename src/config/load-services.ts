@@ -3,7 +3,7 @@
  * links, fencing), like one that is being written, or a cluster.conf that is not converted yet.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { XmlElement } from '#src/config/xml/element.ts';
+import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { together } from './children.ts';
 import { RM } from './grammar/services.ts';
@@ -15,7 +15,6 @@ import { unmask } from './secrets/masked.ts';
 import { discreetProblems } from './secrets/redactor.ts';
 import { secretAttributes } from './secrets/secrets.ts';
 import { suggestion } from './suggest.ts';
-import { writeOutReferences } from './top-references.ts';
 
 export interface ServicesOfFile {
   /** The cluster's name; empty when the file gives none. */
@@ -71,4 +70,47 @@ function namesOf(element: XmlElement, child: string, grandchild: string): readon
 
 function inside(element: XmlElement, name: string): readonly XmlElement[] {
   return element.children.filter((child) => child.name === name);
+}
+
+/**
+ * `<service ref="web">` with `<service name="web"/>` under `<resources>`: rgmanager takes it, though only its own test
+ * suite uses it. For reading such files leniently; a cluster.xml says it in one place. `<rm>` with such services and
+ * guests written out where they are used. References to nothing stay as they are.
+ */
+function writeOutReferences(rm: XmlElement): XmlElement {
+  const definitions = rm.children
+    .filter(({ name }) => name === 'resources')
+    .flatMap(({ children }) => children)
+    .filter(({ name }) => name === 'service' || name === 'vm');
+  const used = new Set<XmlElement>();
+  const children = rm.children.map((child) => {
+    const definition = definitions.find((each) => each.name === child.name && nameOf(each) === refOf(child));
+    if (definition === undefined || refOf(child) === undefined) return child;
+    used.add(definition);
+    return writtenOut(child, definition);
+  });
+  const kept = (child: XmlElement): boolean => !used.has(child) && child.name !== 'service';
+  return {
+    ...rm,
+    children: children.map((child) =>
+      child.name === 'resources' ? { ...child, children: child.children.filter(kept) } : child,
+    ),
+  };
+}
+
+function writtenOut(use: XmlElement, definition: XmlElement): XmlElement {
+  const own = [...use.attributes].filter(([name]) => name !== 'ref');
+  return {
+    ...use,
+    attributes: new Map<string, XmlAttribute>([...definition.attributes, ...own]),
+    children: [...definition.children.filter(({ name }) => name === 'action'), ...use.children],
+  };
+}
+
+function nameOf(element: XmlElement): string | undefined {
+  return element.attributes.get('name')?.value;
+}
+
+function refOf(element: XmlElement): string | undefined {
+  return element.attributes.get('ref')?.value;
 }

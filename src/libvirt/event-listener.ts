@@ -1,6 +1,5 @@
 /** Reports guests that die: one `virsh event` for all guests of a libvirt, started again when it ends. */
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
-import { isAlarming, parseEvent } from './events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 export type Listener = () => void;
@@ -93,4 +92,26 @@ export function createEventListener(
 
 function call(listeners: ReadonlySet<Listener>): void {
   for (const listener of [...listeners]) listener();
+}
+
+export interface GuestEvent {
+  readonly guest: string;
+  /** `Stopped`, `Crashed`, `Suspended` ... */
+  readonly what: string;
+  readonly detail: string;
+}
+
+/**
+ * Events of a guest from `virsh event --timestamp`: `DATE: event 'lifecycle' for domain 't1': Stopped Failed`. Event in a
+ * line of virsh; undefined for other lines. Older virsh writes the name without quotes.
+ */
+export function parseEvent(line: string): GuestEvent | undefined {
+  const match = /event 'lifecycle' for domain (?:'(.+)'|(\S+)): (\w+)(?: (.*))?$/.exec(line.trim());
+  const guest = match?.[1] ?? match?.[2];
+  return guest === undefined ? undefined : { guest, what: match?.[3] ?? '', detail: match?.[4] ?? '' };
+}
+
+/** Whether the guest may have died, or stands still. Only a look tells what follows from that. */
+export function isAlarming({ what }: GuestEvent): boolean {
+  return ['Stopped', 'Crashed', 'Suspended', 'PMSuspended', 'Undefined'].includes(what);
 }

@@ -1,13 +1,11 @@
 /** Composes this node's heartbeats. */
-import type { Clock, Kernel } from '#src/host/ports.ts';
+import type { Clock, Kernel, Millis } from '#src/host/ports.ts';
 import { OWN_ABILITIES } from '#src/wire/abilities.ts';
-import type { Heartbeat, HeartbeatState } from '#src/wire/types.ts';
+import type { Carrier, Heartbeat, HeartbeatState } from '#src/wire/types.ts';
 import { VERSION } from '#src/wire/version.ts';
 import type { Agreement } from './agreement.ts';
-import { createCarriers } from './carriers.ts';
 import type { Echoing } from './echoes.ts';
 import type { Health } from './heartbeats.ts';
-import { createMtus } from './mtus.ts';
 import type { HeartbeatLink, Member } from './types.ts';
 
 export interface OwnHeartbeatDeps {
@@ -56,5 +54,53 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       abilities: OWN_ABILITIES,
       wall: clock.wall(),
     };
+  };
+}
+
+/** Each look reads a few files of the kernel, too much for every short keepalive. */
+const CARRIER_INTERVAL_MS: Millis = 1_000;
+
+/**
+ * Which of this node's links have a carrier, for its heartbeats: a pulled cable is known where it was pulled. Returns a
+ * reader of the links' carriers, in the order of the links, at most CARRIER_INTERVAL_MS old.
+ */
+function createCarriers(
+  kernel: Pick<Kernel, 'carrier'> | undefined,
+  links: readonly HeartbeatLink[],
+  clock: Pick<Clock, 'now'>,
+): () => readonly Carrier[] {
+  let carriers: readonly Carrier[] = [];
+  let lookedAt = -Infinity;
+  return () => {
+    if (kernel === undefined || clock.now() - lookedAt < CARRIER_INTERVAL_MS) return carriers;
+    lookedAt = clock.now();
+    carriers = links.map(({ local }) => {
+      const has = kernel.carrier(local.host);
+      return has === undefined ? 'unknown' : has ? 'up' : 'down';
+    });
+    return carriers;
+  };
+}
+
+/** An MTU changes only when an administrator changes it. */
+const MTU_INTERVAL_MS: Millis = 5_000;
+
+/**
+ * MTUs of this node's interfaces, for its heartbeats. Returns a reader of the MTUs in the order of the links, 0 where
+ * unknown; empty where the kernel can't be asked.
+ */
+function createMtus(
+  kernel: Pick<Kernel, 'mtu'> | undefined,
+  links: readonly HeartbeatLink[],
+  clock: Pick<Clock, 'now'>,
+): () => readonly number[] {
+  let mtus: readonly number[] = [];
+  let lookedAt = -Infinity;
+  return () => {
+    if (kernel === undefined || clock.now() - lookedAt < MTU_INTERVAL_MS) return mtus;
+    lookedAt = clock.now();
+    const found = links.map(({ local }) => kernel.mtu(local.host) ?? 0);
+    mtus = found.some((mtu) => mtu > 0) ? found : [];
+    return mtus;
   };
 }

@@ -1,7 +1,6 @@
 /** State of each link to a peer. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Echo } from '#src/wire/types.ts';
-import { createReplayWindow, type ReplayWindow } from './replay-window.ts';
 
 export interface Link {
   heardAt: Millis | undefined;
@@ -40,4 +39,28 @@ export function wasHeard({ heardAt }: Link): boolean {
 /** Latest such time over all links; -Infinity when there is none. */
 export function latest(links: readonly Link[], what: 'heardAt' | 'echoedAt' | 'refusedAt'): Millis {
   return Math.max(...links.map((link) => link[what] ?? -Infinity));
+}
+
+const WIDTH = 64;
+
+export interface ReplayWindow {
+  /** True once per sequence number, and never for one that is WIDTH or more behind the highest. */
+  accept(sequence: number): boolean;
+}
+
+/** Tells new sequence numbers from repeated ones, even when datagrams overtake each other (as IPsec does, RFC 4303). */
+export function createReplayWindow(): ReplayWindow {
+  let highest = -1;
+  // Last number accepted for each remainder: within the window it is the number in question, or an older one.
+  const accepted = new Float64Array(WIDTH).fill(-1);
+  return {
+    accept(sequence) {
+      if (highest - sequence >= WIDTH) return false;
+      const place = sequence % WIDTH;
+      if (accepted[place] === sequence) return false;
+      accepted[place] = sequence;
+      highest = Math.max(highest, sequence);
+      return true;
+    },
+  };
 }

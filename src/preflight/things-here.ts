@@ -1,11 +1,12 @@
 /** Finds the wanted things that this host lacks, each with the way out. */
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { originOf } from '#src/agents/ocf.ts';
+import { suggestion } from '#src/config/suggest.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
-import { ANSWER_WITHIN, type AskPorts, ask } from './ask-host.ts';
+import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
-import { groupFindings } from './groups-here.ts';
 import { createGuess } from './guesses.ts';
+import { lockFindings, readGroups } from './lockspaces/group-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
 import { listFolders, lookAtPaths, type Sight } from './paths-here.ts';
 import { unitFindings } from './units-here.ts';
@@ -207,4 +208,32 @@ function wayOut({ service, by }: Wanted, path: string): string {
 function folderOf(path: string): string {
   if (!path.startsWith('/')) return '/usr/bin';
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
+}
+
+/** Without --nolocking it would wait for locks of shared groups. */
+const LOOK = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
+
+/**
+ * Whether LVM of this host knows the wanted volume groups, active or not, and whether they have the locks that they need.
+ * Foreign and shared groups count as present: this host may activate them. Never rejects.
+ */
+async function groupFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+  const wanted = all.flatMap((one) => (one.kind === 'group' ? [{ one, name: one.name }] : []));
+  const args = [...LOOK, '-o', 'vg_name,vg_lock_type,vg_lock_args'];
+  const told = wanted.length === 0 ? undefined : await askAsRoot(ports, 'vgs', args);
+  if (told === undefined) return [];
+  const here = readGroups(told);
+  const known = here.map(({ name }) => name);
+  const missing = wanted
+    .filter(({ name }) => !known.includes(name))
+    .map(({ one, name }) => ({
+      wanted: one,
+      message: `this host sees no volume group "${name}"`,
+      hint: suggestion(name, known) ?? 'vgs does not show it',
+    }));
+  const locked = all.flatMap((one) => {
+    const group = one.kind === 'lockspace' ? here.find(({ name }) => name === one.locks.group) : undefined;
+    return one.kind !== 'lockspace' || group === undefined ? [] : lockFindings(one, group, one.locks.cluster);
+  });
+  return [...missing, ...locked];
 }

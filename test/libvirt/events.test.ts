@@ -1,6 +1,6 @@
 /** Events of guests, as virsh 9.0 writes them. */
 import { expect, it } from 'vitest';
-import { isAlarming, parseEvent } from '#src/libvirt/events.ts';
+import { isAlarming, parseEvent } from '#src/libvirt/event-listener.ts';
 
 const AT = '2026-11-21 08:24:48.739+0000: ';
 it.each([

@@ -1,7 +1,7 @@
 /** A heartbeat counts once, also when heartbeats overtake each other. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { createReplayWindow } from '#src/membership/replay-window.ts';
+import { createReplayWindow } from '#src/membership/peer-links.ts';
 
 function accepted(...sequences: readonly number[]): readonly boolean[] {
   const window = createReplayWindow();

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Commands } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { parseEvent } from '#src/libvirt/events.ts';
+import { parseEvent } from '#src/libvirt/event-listener.ts';
 import { openRpc } from '#src/libvirt/rpc.ts';
 import {
   createXdrReader,

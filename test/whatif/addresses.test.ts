@@ -1,6 +1,6 @@
 /** Which link leads to a gateway or a fence device, by its address alone. */
 import { expect, test } from 'vitest';
-import { linkTo } from '#src/sim/whatif/addresses.ts';
+import { linkTo } from '#src/sim/whatif/surroundings.ts';
 
 function nodes(...links: readonly string[]): Parameters<typeof linkTo>[1] {
   const addresses = (id: number) =>

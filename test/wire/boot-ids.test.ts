@@ -1,6 +1,6 @@
 /** Boot ids come out of the wire as they went in, however many there are. */
 import { expect, test } from 'vitest';
-import { bootBytes, bootText } from '#src/wire/boot-ids.ts';
+import { bootBytes, bootText } from '#src/wire/epochs.ts';
 
 /** Many of them begin alike. */
 function bootId(number: number): string {

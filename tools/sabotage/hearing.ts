@@ -56,7 +56,7 @@ export const HEARING: readonly Sabotage[] = [
     rules: ['S9'],
     patches: [
       {
-        file: 'membership/replay-window.ts',
+        file: 'membership/peer-links.ts',
         find: 'if (highest - sequence >= WIDTH) return false;',
         replace: 'return true;',
       },

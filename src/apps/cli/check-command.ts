@@ -2,6 +2,7 @@
 import { agents } from '#src/agents/registry.ts';
 import type { ConfigClient } from '#src/api/config-client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
+import { formatDuration } from '#src/config/duration.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { loadKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
@@ -14,7 +15,6 @@ import { createFiles } from '#src/host/files.ts';
 import type { Files } from '#src/host/ports.ts';
 import { type HostFindings, problemsHere } from './check-host.ts';
 import { findConfig } from './given-file.ts';
-import { quorumText } from './quorum-text.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';
 
@@ -131,4 +131,28 @@ async function find(
 async function keyProblem(files: Files, path: string): Promise<string | undefined> {
   const result = await loadKey(files, path, process.getuid?.() ?? 0);
   return result.ok ? undefined : result.problem;
+}
+
+/**
+ * Explains votes, witness and ping targets of a cluster.xml in a sentence each, for `picket check`. Pure. The sentences;
+ * none for at most two nodes without a witness and ping targets.
+ */
+function quorumText({ quorum, nodes, heartbeat }: ClusterConfig): readonly string[] {
+  const { witness, expectedVotes, noQuorumGrace, noQuorumPolicy, twoNode } = quorum;
+  const lines: string[] = [];
+  if (witness !== undefined) {
+    const needed = Math.floor(expectedVotes / 2) + 1;
+    const words = `${needed} of ${expectedVotes} votes are needed; the witness ${witness.host} port ${witness.port} gives ${witness.votes}`;
+    const alone = nodes.length === 2 ? ', so one of two nodes goes on if it has the vote of the witness' : '';
+    lines.push(`quorum: ${words}${alone}`);
+  }
+  if (witness !== undefined || nodes.length > 2) {
+    const what = noQuorumPolicy === 'stop' ? 'are stopped' : 'stay as they are';
+    lines.push(`without quorum: services ${what} after ${formatDuration(noQuorumGrace)} (no_quorum_policy)`);
+  }
+  if (twoNode && heartbeat.ping.length > 0) {
+    const targets = heartbeat.ping.join(', ');
+    lines.push(`ping: a node that reaches neither ${targets} nor its peer's fence device does not shoot`);
+  }
+  return lines;
 }

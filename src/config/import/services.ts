@@ -1,11 +1,12 @@
 /** Converts haresources to `<rm>`: each line becomes a service, with the node it names as its first choice. */
+
+import { placeOf } from '#src/config/levels.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import { type Findings, hinted, type Place, REMARK_HINT } from './findings.ts';
 import type { HaCf } from './ha-cf.ts';
 import { readGroups, type SourceText } from './ha-cf-lines.ts';
 import { isMark } from './remarks.ts';
 import { convertScript, isScript, type ScriptResource } from './resource-scripts.ts';
-import { arrange, type Leaf } from './tree.ts';
 import type { XmlText } from './xml-text.ts';
 
 interface Line {
@@ -202,4 +203,39 @@ function createNames(): (type: string, wish: string) => string {
     taken.add(`${type} ${name}`);
     return name;
   };
+}
+
+/** An element below `<service>`, still without children. */
+export interface Leaf extends XmlText {
+  readonly type: string;
+}
+
+interface Branch extends Leaf {
+  readonly children: Branch[];
+}
+
+/**
+ * Puts the resources of one service into a tree that starts them in the order of the line, and stops them in reverse. The
+ * elements to write into `<service>`. Two resources are siblings where their types keep them in order; else the later one
+ * is a child of the earlier one, which starts before it whatever the types are.
+ */
+function arrange(leaves: readonly Leaf[]): readonly XmlText[] {
+  const top: Branch[] = [];
+  let siblings = top;
+  let parent = 'service';
+  let last: Branch | undefined;
+  for (const leaf of leaves) {
+    if (last !== undefined && !mayFollow(last.type, leaf.type, parent)) {
+      siblings = last.children;
+      parent = last.type;
+    }
+    last = { ...leaf, children: [] };
+    siblings.push(last);
+  }
+  return top;
+}
+
+function mayFollow(type: string, next: string, parent: string): boolean {
+  const step = (op: 'start' | 'stop'): number => placeOf(op, next, parent) - placeOf(op, type, parent);
+  return step('start') >= 0 && step('stop') <= 0;
 }

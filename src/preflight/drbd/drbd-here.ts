@@ -3,15 +3,20 @@
  * programs in all, however many resources there are.
  */
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
-import type { AskPorts } from '../ask-host.ts';
+import { type AskPorts, ask, askAsRoot, tellAsRoot } from '../ask-host.ts';
+import { firstProgram } from '../command-line.ts';
+import { isFound } from '../foreign-pattern.ts';
+import { lookAtPaths } from '../paths-here.ts';
+import { isActive, unitStates } from '../unit-states.ts';
 import type { Finding, Wanted } from '../wanted.ts';
-import { besideComplaints } from './beside-here.ts';
-import { error } from './complaint.ts';
-import type { DrbdDefinition } from './definitions.ts';
-import { handlerComplaints } from './handlers-here.ts';
-import { lvmHere } from './lvm-here.ts';
-import { listResources, type ReadDefinitions, readDefinitions } from './read-here.ts';
-import { type ResourceComplaint, resourceComplaints } from './resources-check.ts';
+import { type Complaint, error, warning } from './complaint.ts';
+import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
+import { HANDLERS } from './fencing-check.ts';
+import { lvmComplaints } from './lvm-check.ts';
+import { LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
+import { nodesMeant } from './nodes-meant.ts';
+import { type ResourceComplaint, resourceComplaints, type UsedDefinition } from './resources-check.ts';
+import { MULTIPATH, unitComplaints, unitsBeside } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
 type DrbdWanted = Extract<Wanted, { kind: 'drbd' }>;
@@ -90,4 +95,155 @@ function undefinedResources(
 
 function unknown(name: string): string {
   return `this host sees no DRBD resource "${name}"`;
+}
+
+/**
+ * Looks for units on this host that would use DRBD's devices, or start what stands on them, beside Picket. `isAlone`:
+ * whether the host has no other DRBD resources than those. Never rejects.
+ */
+async function besideComplaints(
+  ports: AskPorts,
+  resources: readonly string[],
+  isAlone: boolean,
+): Promise<readonly Complaint[]> {
+  const states = await unitStates(ports, unitsBeside(resources));
+  if (states === undefined) return [];
+  const settings = isActive(states.get(MULTIPATH)) ? await ask(ports, 'multipath', ['-t']) : undefined;
+  return [...unitComplaints(resources, states, isAlone), ...multipathComplaints(settings ?? '')];
+}
+
+/** Whether multipathd leaves DRBD's devices alone, by what `multipath -t` says of its settings. Pure. */
+function multipathComplaints(settings: string): readonly Complaint[] {
+  const patterns: Record<string, string[]> = { blacklist: [], blacklist_exceptions: [] };
+  let section = '';
+  for (const line of settings.split('\n')) {
+    section = /^(\w+) \{/.exec(line)?.[1] ?? section;
+    const pattern = /^\s+devnode "(.*)"$/.exec(line)?.[1];
+    if (pattern !== undefined && Object.hasOwn(patterns, section)) patterns[section]?.push(pattern);
+  }
+  const { blacklist = [], blacklist_exceptions: exceptions = [] } = patterns;
+  // No version is without a blacklist of its own: this is something else.
+  if (blacklist.length === 0) return [];
+  const isMeant = (pattern: string): boolean | undefined => {
+    const isNegated = pattern.startsWith('!');
+    const found = isFound(isNegated ? pattern.slice(1) : pattern, 'drbd0');
+    return found === undefined ? undefined : found !== isNegated;
+  };
+  const isOut = blacklist.map(isMeant);
+  const isBackIn = exceptions.map(isMeant).includes(true);
+  if (!isBackIn && (isOut.includes(true) || isOut.includes(undefined))) return [];
+  return [
+    warning(
+      "multipathd opens DRBD devices on this host: then DRBD can't become Secondary",
+      isBackIn
+        ? 'take them out of blacklist_exceptions in /etc/multipath.conf, then multipathd reconfigure'
+        : 'write blacklist { devnode "^drbd" } into /etc/multipath.conf, then multipathd reconfigure',
+    ),
+  ];
+}
+
+/**
+ * Looks whether Picket's programs are there that DRBD calls on this host. Never rejects.
+ */
+async function handlerComplaints(
+  ports: AskPorts,
+  used: readonly UsedDefinition[],
+): Promise<readonly Complaint[]> {
+  const programs = used
+    .flatMap(({ definition }) => HANDLERS.flatMap((handler) => valuesOf(definition, handler, '')))
+    .flatMap((command) => firstProgram(command) ?? [])
+    .filter((program) => program.includes('picket-drbd-'));
+  const seen = await lookAtPaths(ports, programs);
+  return [...seen].flatMap(([program, { is, elsewhere }]) => {
+    const name = program.slice(program.lastIndexOf('/') + 1);
+    const link = `ln -s /usr/lib/picket/bin/${name} ${program}`;
+    if (is === 'missing')
+      return [
+        warning(
+          `this host has no ${program}, which DRBD calls`,
+          elsewhere === undefined ? link : `it is ${elsewhere}`,
+        ),
+      ];
+    return is === 'file'
+      ? [warning(`${program}, which DRBD calls, may not be executed`, `chmod +x ${program}`)]
+      : [];
+  });
+}
+
+/**
+ * Asks LVM of this host for its settings, and where the disks beneath DRBD are. Looks at no disk. `isAlone`: whether the
+ * host has no other DRBD resources than those. Never rejects.
+ */
+async function lvmHere(
+  ports: AskPorts,
+  used: readonly UsedDefinition[],
+  isAlone: boolean,
+): Promise<readonly Complaint[]> {
+  const ofGuests = used.filter(({ use }) => use.guest);
+  const volumes = ofGuests.flatMap(({ definition: { name, hosts }, use: { nodes, here } }) => {
+    const own = hosts.find((host) => nodesMeant(host, nodes).some((node) => node.name === here));
+    return (own?.volumes ?? []).map((volume) => ({ ...volume, resource: name }));
+  });
+  if (volumes.length === 0) return [];
+  const paths = volumes.map(({ disk }) => (disk.startsWith('/') ? disk : '/'));
+  const [told = '', linked = ''] = await Promise.all([
+    askAsRoot(ports, 'lvmconfig', ['--type', 'full', ...LVM_SETTINGS]),
+    ask(ports, 'readlink', ['-m', '--', ...paths]),
+  ]);
+  const settings = parseLvmSettings(told);
+  if (settings === undefined) return [];
+  const { devicesFile } = settings;
+  // Without its file LVM goes by the filters, whatever the settings say.
+  const listed =
+    devicesFile === undefined
+      ? undefined
+      : await askAsRoot(ports, 'cat', ['--', `/etc/lvm/devices/${devicesFile}`]);
+  const targets = linked.split('\n');
+  const disks = volumes.map(({ minor, resource }, index) => ({
+    minor,
+    resource,
+    beneath: [paths[index], targets[index]].flatMap((path) =>
+      path?.startsWith('/dev/') === true ? path : [],
+    ),
+  }));
+  return lvmComplaints(disks, settings, { listed, all: isAlone && ofGuests.length === used.length });
+}
+
+/**
+ * Reads DRBD's configuration of this host through drbdadm, which needs no kernel module for that. Names of the resources
+ * that drbdadm takes for this host's; undefined without an answer.
+ */
+async function listResources(ports: AskPorts): Promise<readonly string[] | undefined> {
+  const told = await askAsRoot(ports, 'drbdadm', ['sh-resources']);
+  return told?.split(/\s+/).filter((name) => name !== '');
+}
+
+export interface ReadDefinitions {
+  /** All that the files define, also for other hosts; undefined where drbdadm does not tell. */
+  readonly definitions: readonly DrbdDefinition[] | undefined;
+  /** Why it does not; empty where it gave no answer at all. */
+  readonly complaints: readonly Complaint[];
+}
+
+async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
+  const told = await tellAsRoot(ports, 'drbdadm', ['dump-xml']);
+  if (told === undefined) return { definitions: undefined, complaints: [] };
+  const { code, stdout, stderr } = told;
+  const definitions = code === 0 ? parseDefinitions(stdout) : undefined;
+  return { definitions, complaints: definitions === undefined ? [whyUnread(code, stderr)] : [] };
+}
+
+function whyUnread(code: number, stderr: string): Complaint {
+  if (code === 0)
+    return error(
+      'what drbdadm dump-xml prints on this host is not understood: DRBD is not checked',
+      'see drbdadm dump',
+    );
+  if (code === 127) return error('this host has no drbdadm', 'apt-get install drbd-utils');
+  // The words beside the place may quote a secret.
+  const place = /^(\S+:\d+): /m.exec(stderr)?.[1];
+  return error(
+    `drbdadm refuses the configuration of this host${place === undefined ? '' : ` at ${place}`}, and brings no resource up`,
+    'drbdadm dump tells why',
+  );
 }

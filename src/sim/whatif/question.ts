@@ -10,7 +10,6 @@ import { serviceNear } from '#src/config/no-service.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { readEvents, WrongEvent } from './event-text.ts';
 import { type EveryFailure, everyFailure } from './every-failure.ts';
-import { tooLarge } from './limits.ts';
 import type { Simulated } from './result.ts';
 import { type Play, simulate } from './simulate.ts';
 import type { Today } from './today.ts';
@@ -100,4 +99,17 @@ function timeOf(text: string, what: string): Millis {
   const time = parseDuration(text, 'plain');
   if (time !== undefined) return time;
   throw new WrongQuestion('words', `${what}: "${text}" is no time: ${durationHelp(text, 'plain')}`);
+}
+
+const MOST_NODES = 16;
+const MOST_SERVICES = 300;
+
+/**
+ * What can be played in sensible time. Why the cluster is too large, for the person who asked; undefined when it is not.
+ */
+function tooLarge({ nodes, services }: ClusterConfig): string | undefined {
+  if (nodes.length > MOST_NODES)
+    return `a simulation takes at most ${MOST_NODES} nodes, and this file has ${nodes.length}`;
+  if (services.length <= MOST_SERVICES) return undefined;
+  return `a simulation takes at most ${MOST_SERVICES} services, and this file has ${services.length}: leave out those that are like others`;
 }

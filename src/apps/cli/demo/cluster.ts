@@ -3,14 +3,15 @@
  * whatever way. Used by the demo and by the benchmarks; needs neither root nor anything but Node.
  */
 import { spawn } from 'node:child_process';
+import { createSocket } from 'node:dgram';
 import { chmodSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { commandLine } from '#src/conditions/step.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { programFile } from '#src/host/installation.ts';
-import type { Host } from '#src/host/ports.ts';
-import { findAddresses } from './addresses.ts';
+import type { Host, Random } from '#src/host/ports.ts';
 import { clusterXml, type Timing } from './cluster-xml.ts';
 import { type DaemonChoice, type LocalNode, localNode } from './node.ts';
 import { FOLDER_PREFIX } from './power.ts';
@@ -90,4 +91,45 @@ export async function prepareCluster(
       return ended;
     },
   };
+}
+
+export interface Addresses {
+  /** UDP for heartbeats and TCP for sessions, on every address. */
+  readonly port: number;
+  /** IP addresses per link (outer) and node (inner). */
+  readonly ips: readonly (readonly string[])[];
+}
+
+function freeUdp(ip: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4');
+    socket.once('error', () => resolve(false));
+    socket.bind({ address: ip, port, exclusive: true }, () => socket.close(() => resolve(true)));
+  });
+}
+
+function freeTcp(ip: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen(port, ip, () => server.close(() => resolve(true)));
+  });
+}
+
+/**
+ * Finds free loopback addresses and a free port, so that any number of demos can run at once. Two links for `nodes` nodes
+ * in 127.0.0.0/8. Rejects when twenty choices were all taken.
+ */
+async function findAddresses(nodes: number, random: Random): Promise<Addresses> {
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const port = 20_000 + random.below(10_000); // below the ports that the system hands out by itself
+    const net = 1 + random.below(250);
+    const ips = [0, 1].map((link) =>
+      Array.from({ length: nodes }, (_, index) => `127.${net}.${link}.${index + 1}`),
+    );
+    const all = ips.flat();
+    const free = await Promise.all(all.flatMap((ip) => [freeUdp(ip, port), freeTcp(ip, port)]));
+    if (free.every(Boolean)) return { port, ips };
+  }
+  throw new Error('no free addresses on the loopback interface (127.0.0.0/8, ports 20000 to 29999)');
 }
