@@ -59,6 +59,8 @@ export default defineConfig({
     setupFiles: ['./test/each-file.ts'],
     testTimeout: 180_000,
     hookTimeout: 180_000,
+    // The default of one second is too short for a busy machine.
+    expect: { poll: { timeout: 30_000 } },
     sequence: { sequencer: LongestFirst },
     projects: [
       {

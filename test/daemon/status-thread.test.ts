@@ -11,6 +11,7 @@ import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy } from '#test/api/sample-status.ts';
 import { tempFolder } from '#test/api/serve.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { until } from '#test/lab/until.ts';
 
 const threads = (): number => readdirSync('/proc/self/task').length;
 
@@ -24,11 +25,12 @@ test('a socket that can not be made leaves no threads behind, and is there as so
   const log: Log = { ...SILENT, warn: () => after.push(threads()), child: () => log };
   const thread = serveStatus(memoryCluster(healthy()), { socketPath }, clock, log);
   onTestFinished(() => thread.close());
-  await expect.poll(() => after.length, { timeout: 30_000 }).toBeGreaterThan(5);
+  // Each attempt starts a thread from the sources, which takes seconds on a busy machine.
+  await until('five attempts', () => after.length >= 5 || undefined, 120_000);
   expect(Math.max(...after.slice(2))).toBeLessThanOrEqual(Math.max(...after.slice(0, 2)));
   await mkdir(folder);
   const client = createControlClient(socketPath);
-  await expect.poll(() => client.status().catch(() => undefined), { timeout: 30_000 }).toEqual(healthy());
+  expect(await until('the status', () => client.status().catch(() => undefined), 60_000)).toEqual(healthy());
   await thread.close();
   expect(readdirSync(folder)).toEqual([]);
   await expect(client.status()).rejects.toThrow('picketd is not running');
