@@ -4,6 +4,8 @@
  * A daemon feeds before it shoots, and lets a shot of the other node land first where it finds that it had not fed for
  * `unfedLimit`. So a peer that has not fed for so long, and not since it can know of the loss, has no shot under way and
  * sends none: its turn need not be waited for.
+ *
+ * A timer that reports a wrong value can at worst power off both nodes.
  */
 
 import type { HeartbeatConfig, NodeConfig } from '#src/config/model.ts';

@@ -1,4 +1,9 @@
-/** Changes a resource's role on this node: Primary for its service, or for a guest that is about to come; or back. */
+/**
+ * Changes a resource's role on this node: Primary for its service, or for a guest that is about to come; or back.
+ *
+ * The promotion is simply attempted: a Secondary detects its peer's death up to 20 s late, but immediately when it is
+ * promoted.
+ */
 import { type DrbdProblem, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { durationOf } from '../attributes.ts';

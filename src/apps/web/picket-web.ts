@@ -1,6 +1,9 @@
 /**
  * picket-web: the web page of a node. It talks to picketd's sockets as the command line does, and runs beside it, so that whoever
  * looks costs no heartbeat.
+ *
+ * No browser connects to picketd. Pages arrive fully rendered, and a command is sent as the line that an administrator
+ * would type.
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';

@@ -1,6 +1,8 @@
 /**
  * Operators' restrictions, at the node where they are given: standby and online, lock and unlock, maintenance. The
  * coordinator has them stored by all members; any other node asks it, and goes on asking the next one if it is to wait.
+ *
+ * A restriction is accepted even without quorum, because an operator may be able to reach only that side of a split.
  */
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';

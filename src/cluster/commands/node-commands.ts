@@ -1,4 +1,9 @@
-/** Operators' commands on nodes: to fence one, and to confirm that one is down. */
+/**
+ * Operators' commands on nodes: to fence one, and to confirm that one is down.
+ *
+ * Only the coordinator records that a node is down: other members may have a change on disk a moment earlier, and an
+ * operator acts on the word "recorded".
+ */
 
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';

@@ -3,6 +3,9 @@
  *
  * The attempt is part of the view's ledger, so every member has stored it before the first command goes to a device. A
  * result counts only in the view for which it was begun: when that ends, the jobs are cancelled and their results void.
+ *
+ * A target that returns is admitted only after every command sent to its devices has completed, because a late power-off
+ * would hit a member.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';

@@ -1,4 +1,9 @@
-/** Runs the checks of `<health>` on this node, each at its interval, and tells the coordinator what has changed. */
+/**
+ * Runs the checks of `<health>` on this node, each at its interval, and tells the coordinator what has changed.
+ *
+ * A failed check moves a service only after every node has run that check. Otherwise the service would move to the node
+ * that detects the failure last.
+ */
 
 import { lookAtCarrier } from '#src/agents/carrier-look.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';

@@ -1,6 +1,10 @@
 /**
  * Leads the lockspaces of all members through changes, as coordinator of one view: stops them wherever they are, then starts them
  * with the same members. Where a node may still have one though nobody hears it, that waits for its fence.
+ *
+ * Each kernel first learns which nodes are dead or have rebooted. Otherwise it would treat them as unmounted, skip their
+ * journals, and lose their last writes. A helper process that outlives the daemon holds the lockspaces, so a daemon
+ * restart stops nothing.
  */
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';

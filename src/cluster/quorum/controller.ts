@@ -1,6 +1,9 @@
 /**
  * Everything at a node that depends on quorum: the verdict and the witness behind it, the new view when the verdict
  * changes, what happens to the services here without it, and the ping targets of two nodes.
+ *
+ * A node that is fenced by its watchdog keeps its DRBD devices up only while a majority responds. A Secondary that
+ * outlasted its fence would stay UpToDate next to a peer that has continued.
  */
 
 import type { Wait, WitnessStatus } from '#src/api/types/status.ts';

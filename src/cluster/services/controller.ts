@@ -5,6 +5,9 @@
  *
  * An order leaves only when the entry behind it is in force, and its answer counts only while it is the last order for
  * that service. When the view ends, all this is dropped: the next coordinator goes on from the ledger and the reports.
+ *
+ * Two DRBD Primaries are detected, not remembered. After a migration, the node without the guest still uses the disk and
+ * may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a crash.
  */
 
 import type { Wait } from '#src/api/types/status.ts';
