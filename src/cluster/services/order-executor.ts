@@ -226,7 +226,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     },
     async perform(from, order) {
       await deps.confirmed();
-      const wrong = objection(from, order.epoch, order.version);
+      // Pausing a second copy must not wait for the disk. A refusal would make the coordinator pause the owner's copy.
+      const wrong = objection(from, order.epoch, order.operation === 'pause' ? 0 : order.version);
       if (wrong !== undefined) return refuse(wrong, order.operation === 'start');
       const groundless = unfounded(order);
       if (groundless !== undefined) return refuse(groundless, order.operation === 'start');
