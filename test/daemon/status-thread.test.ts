@@ -17,8 +17,8 @@ const threads = (): number => readdirSync('/proc/self/task').length;
 
 test('a socket that can not be made leaves no threads behind, and is there as soon as it can', async () => {
   const real = createClock();
-  // Pauses are of no interest here.
-  const clock: Clock = { ...real, after: (delay, call) => real.after(Math.min(delay, 20), call) };
+  // The pause between attempts is shortened, but not the time that the thread has to close its socket.
+  const clock: Clock = { ...real, after: (delay, call) => real.after(delay > 1_000 ? delay : 20, call) };
   const folder = join(await tempFolder(), 'run');
   const socketPath = join(folder, 'status.sock');
   const after: number[] = [];
