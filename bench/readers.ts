@@ -56,7 +56,7 @@ async function under(load: Load, cluster: Cluster): Promise<Readonly<Record<stri
   await sleep(2_000);
   const client = createControlClient(asked.socket);
   const end = performance.now() + numbers.seconds * 1_000;
-  const { text: xml } = await client.config();
+  const { text: xml } = await client.config.show();
   const crowd =
     load.crowd === undefined
       ? undefined
@@ -76,7 +76,7 @@ async function under(load: Load, cluster: Cluster): Promise<Readonly<Record<stri
   const { diff } = load;
   await Promise.all([
     take('status', () => getStatus(asked.socket)),
-    ...(diff === undefined ? [] : [take('diff', () => client.configDiff(diff(xml), 'long.xml'))]),
+    ...(diff === undefined ? [] : [take('diff', () => client.config.diff(diff(xml), 'long.xml'))]),
   ]);
   if (crowd !== undefined) {
     crowd.kill();

@@ -195,11 +195,11 @@ try {
   };
   await Promise.all([
     again('status', 50, () => getStatus(n1.socket)),
-    again('config', 1_000, () => client.config()),
-    again('config diff', 2_000, () => client.configDiff(version(1_000_000), 'long.xml')),
+    again('config', 1_000, () => client.config.show()),
+    again('config diff', 2_000, () => client.config.diff(version(1_000_000), 'long.xml')),
     again('config push', 20_000, async () => {
       pushed += 1;
-      return await client.configPush({ text: version(pushed), who: 'soak', why: '' });
+      return await client.config.push({ text: version(pushed), who: 'soak', why: '' });
     }),
     again('relocate', 500, move),
     again('explain', 300, () => other.explain('service:flaps')),

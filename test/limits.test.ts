@@ -4,8 +4,7 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readBody, textField } from '#src/api/body.ts';
-import { match } from '#src/api/routes.ts';
+import { match, parseRequest, readBody, textField } from '#src/api/request.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { firstProblems } from '#src/config/problems.ts';
@@ -15,8 +14,6 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { FRAME_LIMIT } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { memoryCluster } from '#test/api/memory-cluster.ts';
-import { healthy } from '#test/api/sample-status.ts';
 import { tempFolder } from '#test/api/serve.ts';
 import { broken, complain, SAMPLE } from '#test/config/sample.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -79,8 +76,7 @@ function request(body: string): IncomingMessage {
 async function post(path: string, body: object): Promise<void> {
   const found = match('POST', path);
   if (found.kind !== 'route' || found.route.method !== 'POST') throw new Error(`nothing is at ${path}`);
-  const call = { control: memoryCluster(healthy()), path: found.path, query: new URLSearchParams() };
-  await found.route.answer({ ...call, body: { ...body } });
+  parseRequest(found.route, found.path, new URLSearchParams(), { ...body });
 }
 
 test('requests: bodies, texts and lists of names', async () => {

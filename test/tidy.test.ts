@@ -26,6 +26,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'wire/version.ts',
     'preflight/host-facts.ts',
     'preflight/guests/guest-types.ts',
+    '../docs/openapi.json',
   ],
   'views/': [...BASE, 'api/types/', 'config/', 'preflight/host-facts.ts', 'preflight/guests/guest-types.ts'],
   'views/web/': [
@@ -40,6 +41,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...CORE,
     'agents/carrier-look.ts',
     'api/types/',
+    'api/operation.ts',
+    'api/operations.ts',
     'libvirt/',
     'preflight/guests/',
     'preflight/host-facts.ts',

@@ -4,40 +4,16 @@
  */
 
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
-import type {
-  CommandResult,
-  ConfirmDownCommand,
-  DrbdFencePeerCommand,
-  DrbdFencePeerResult,
-  DrbdSyncedCommand,
-  DrbdUseDataCommand,
-  FenceCommand,
-  FenceTestCommand,
-  FenceTestResult,
-  ReloadResult,
-  RestartResult,
-  RestrictCommand,
-  RestrictVerb,
-  ServiceCommand,
-} from '#src/api/types/commands.ts';
-import type { DoctorResult } from '#src/api/types/doctor.ts';
-import type {
-  GuestAddCommand,
-  GuestAddResult,
-  GuestsResult,
-  GuestVerdict,
-} from '#src/api/types/guest-commands.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
-import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
+import * as v from 'valibot';
 import type { Millis } from '#src/host/ports.ts';
 import { asControlError, ControlError } from './client-error.ts';
-import { type ConfigClient, createConfigClient } from './config-client.ts';
-import { createReportClient, type ReportClient } from './report-client.ts';
+import { type Calls, implement, type Operation } from './operation.ts';
+import { OPERATIONS, type Operations } from './operations.ts';
+import type { Problem } from './problem.ts';
+import type { ClusterEvent } from './types/status.ts';
 
-export interface ControlClient extends ConfigClient, DrbdClient, GuestClient, ReportClient {
-  status(): Promise<StatusDocument>;
-  /** Kept events with a sequence greater than `after`, oldest first. */
-  events(after: number): Promise<readonly ClusterEvent[]>;
+/** Responses are not validated, because the daemon may be older or newer than the client. */
+export interface ControlClient extends Calls<Operations> {
   /** Metrics in the text format of Prometheus. */
   metrics(): Promise<string>;
   /**
@@ -45,24 +21,8 @@ export interface ControlClient extends ConfigClient, DrbdClient, GuestClient, Re
    * stream is open. Resolves when `signal` aborts; rejects with ControlError when the daemon goes away.
    */
   follow(options: FollowOptions, onEvent: (event: ClusterEvent) => void): Promise<void>;
-  /** Resolves with the result, also of a refused or failed command. The answer comes when the command is done. */
-  service(command: ServiceCommand): Promise<CommandResult>;
-  /** Where the service could run and why; one answer per instance. Rejects with ControlError for an unknown service. */
-  explain(service: string): Promise<readonly Explanation[]>;
-  /** Why a service or node is as it is. Rejects with ControlError for an unknown name. */
-  why(name: string): Promise<readonly Why[]>;
-  fence(command: FenceCommand): Promise<CommandResult>;
-  /** Resolves with what was found, good or not. Rejects with ControlError when the test could not be run. */
-  fenceTest(command: FenceTestCommand): Promise<FenceTestResult>;
-  confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
-  /** Standby, reboot, lock, maintenance. */
-  restrict(command: RestrictCommand): Promise<CommandResult>;
-  /** Without `wait` it resolves before the services follow the new configuration; older daemons always wait. */
-  reload(wait?: boolean): Promise<ReloadResult>;
-  /** How every member and its host are. Rejects with ControlError, also after DOCTOR_WITHIN. */
-  doctor(): Promise<DoctorResult>;
-  /** Rejects with ControlError when the daemon does not restart now. */
-  restart(): Promise<RestartResult>;
+  /** Returns a client whose operations all use this timeout. */
+  withTimeout(timeout: Millis): Calls<Operations>;
 }
 
 export interface FollowOptions {
@@ -80,46 +40,36 @@ const OPERATION_WITHIN: Millis = 3_600_000;
 /** Longest silence of the event stream: three of its keepalive comments. */
 const SILENCE: Millis = 45_000;
 
-/** Deadline for the members' looks at themselves, which end earlier. */
-const DOCTOR_WITHIN: Millis = 30_000;
-
-/** Questions fall back to `status.sock` beside `socketPath` where the user may not open the latter. */
+/** Operations for everyone fall back to `status.sock` next to `socketPath` if the user may not open the latter. */
 export function createControlClient(socketPath: string): ControlClient {
   const readOnlyPath = socketPath.replace(/[^/]*$/, 'status.sock');
-  const ask = async (path: string): Promise<unknown> => {
+
+  async function call(name: string, args: readonly unknown[], limit?: Millis): Promise<unknown> {
+    const route = OPERATIONS.find((one) => one.name === name && (one.accepts?.(...args) ?? true));
+    if (route === undefined) throw new Error(`${name} has no route for ${JSON.stringify(args)}`);
+    const { method, access, reply } = route;
+    const { path, body } = encodeRequest(route, args);
+    const timeout =
+      limit ?? route.timeout?.(...args) ?? (method === 'GET' ? ANSWER_WITHIN : OPERATION_WITHIN);
+    const send = async (socket: string): Promise<unknown> =>
+      reply.decode(await exchange(socket, { method, path, timeout }, body));
     try {
-      return await exchange(socketPath, { path, timeout: ANSWER_WITHIN });
+      return await send(socketPath);
     } catch (error) {
-      if (!(error instanceof ControlError) || error.kind !== 'denied') throw error;
-      return await exchange(readOnlyPath, { path, timeout: ANSWER_WITHIN }).catch(() =>
-        Promise.reject(error),
-      );
+      if (!(error instanceof ControlError)) throw error;
+      if (error.kind === 'denied' && access === 'everyone')
+        return send(readOnlyPath).catch(() => Promise.reject(error));
+      const result = error.problem && reply.recover?.({ ...error.problem, detail: error.message } as Problem);
+      if (result === undefined) throw error;
+      return result;
     }
-  };
-  const within = (path: string, body: object, timeout: Millis): Promise<unknown> =>
-    exchange(socketPath, { path, method: 'POST', timeout }, JSON.stringify(body));
-  const command = async (path: string, body: object): Promise<CommandResult> => {
-    try {
-      return (await order(socketPath, path, body)) as CommandResult;
-    } catch (error) {
-      if (error instanceof ControlError && typeof error.problem?.['code'] === 'string') {
-        const owner = error.problem['owner'];
-        const code = error.problem['code'] as ResultCode;
-        const steps = error.problem['steps'];
-        return {
-          code,
-          message: error.message,
-          owner: typeof owner === 'string' ? owner : null,
-          ...(Array.isArray(steps) && { steps }),
-        };
-      }
-      throw error;
-    }
-  };
+  }
+
+  const withTimeout = (limit?: Millis): Calls<Operations> =>
+    implement(OPERATIONS, (name, args) => call(name, args, limit)) as Calls<Operations>;
   return {
-    status: async () => (await ask('/v1/status')) as StatusDocument,
-    events: async (after) =>
-      ((await ask(`/v1/events?after=${after}`)) as { readonly events: readonly ClusterEvent[] }).events,
+    ...withTimeout(),
+    withTimeout,
     metrics: async () => {
       const from = (path: string): Promise<unknown> =>
         exchange(path, { path: '/metrics', timeout: ANSWER_WITHIN }, undefined, String);
@@ -127,74 +77,29 @@ export function createControlClient(socketPath: string): ControlClient {
       return (await from(readOnlyPath).catch(() => from(socketPath))) as string;
     },
     follow: (options, onEvent) => follow(socketPath, readOnlyPath, options, onEvent),
-    service: ({ verb, service, ...rest }) =>
-      command(`/v1/services/${encodeURIComponent(service)}/${verb}`, rest),
-    fence: ({ node, action }) => command(`/v1/nodes/${encodeURIComponent(node)}/fence`, { action }),
-    fenceTest: async ({ node, ...rest }) =>
-      (await order(socketPath, `/v1/nodes/${encodeURIComponent(node)}/fence-test`, rest)) as FenceTestResult,
-    confirmDown: ({ node, ...rest }) => command(`/v1/nodes/${encodeURIComponent(node)}/confirm-down`, rest),
-    explain: async (service) => {
-      const answer = await ask(`/v1/services/${encodeURIComponent(service)}/explain`);
-      return (answer as { readonly explanations: readonly Explanation[] }).explanations;
-    },
-    why: async (name) => {
-      const answer = await ask(`/v1/why/${encodeURIComponent(name)}`);
-      return (answer as { readonly answers: readonly Why[] }).answers;
-    },
-    restrict: ({ verb, node = '', ...rest }) => {
-      const { path, body } = restrictRoute(verb, node);
-      return command(path, { ...rest, ...body });
-    },
-    ...createConfigClient(
-      (path) => exchange(socketPath, { path, timeout: ANSWER_WITHIN }),
-      (path, body) => order(socketPath, path, body),
-    ),
-    ...createGuestClient(ask, (path, body, timeout) => order(socketPath, path, body, timeout)),
-    ...createDrbdClient(within),
-    ...createReportClient(within),
-    reload: (wait = true) => reload(socketPath, wait),
-    doctor: async () => (await order(socketPath, '/v1/doctor', {}, DOCTOR_WITHIN)) as DoctorResult,
-    restart: async () => (await order(socketPath, '/v1/restart', {})) as RestartResult,
   };
 }
 
-function restrictRoute(
-  verb: RestrictVerb,
-  node: string,
-): { readonly path: string; readonly body: Readonly<Record<string, unknown>> } {
-  switch (verb) {
-    case 'standby':
-    case 'online':
-    case 'reboot':
-      return { path: `/v1/nodes/${encodeURIComponent(node)}/${verb}`, body: {} };
-    case 'lock':
-    case 'unlock':
-      return { path: `/v1/${verb}`, body: {} };
-    case 'maintenance-on':
-    case 'maintenance-off':
-      return { path: '/v1/maintenance', body: { on: verb === 'maintenance-on' } };
+function encodeRequest(
+  route: Operation,
+  args: readonly unknown[],
+): { path: string; body: string | undefined } {
+  const { fields } = route;
+  const values = route.toRequest(...args) as Readonly<Record<string, string | undefined>>;
+  const query = new URLSearchParams();
+  const body: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(values)) {
+    if (value === undefined || name in fields.path) continue;
+    const schema = fields.body[name];
+    if (name in fields.query) query.set(name, value);
+    // The default of a text field may be the empty string, which the server does not accept as a value.
+    else if (schema === undefined || value !== v.getDefault(schema)) body[name] = value;
   }
-}
-
-async function reload(socketPath: string, wait: boolean): Promise<ReloadResult> {
-  try {
-    return (await order(socketPath, `/v1/reload${wait ? '' : '?wait=false'}`, {})) as ReloadResult;
-  } catch (error) {
-    if (error instanceof ControlError && error.problem?.['status'] === 422) {
-      const problems = error.problem['problems'];
-      return { ok: false, message: error.message, problems: Array.isArray(problems) ? problems : [] };
-    }
-    throw error;
-  }
-}
-
-function order(
-  socketPath: string,
-  path: string,
-  body: object,
-  timeout: Millis = OPERATION_WITHIN,
-): Promise<unknown> {
-  return exchange(socketPath, { path, method: 'POST', timeout }, JSON.stringify(body));
+  const path = route.path.replaceAll(/{(\w+)}/g, (_, name: string) => encodeURIComponent(values[name] ?? ''));
+  return {
+    path: query.size === 0 ? path : `${path}?${query}`,
+    body: route.method === 'GET' ? undefined : JSON.stringify(body),
+  };
 }
 
 /** Sends one request and reads its answer, JSON by default. Rejects with ControlError, also for a problem document. */
@@ -286,65 +191,4 @@ async function readEvents(
       if (line.startsWith('data: ')) onEvent(JSON.parse(line.slice('data: '.length)) as ClusterEvent);
     }
   }
-}
-
-/** The client's queries and commands about guests; see client.ts for how they are sent. */
-interface GuestClient {
-  /** Whether the guest may start on this node now; `coming`: as a copy that a live migration brings. */
-  guestMayStart(name: string, coming: boolean): Promise<GuestVerdict>;
-  /** The guests of all nodes, or those with the given names. Rejects with ControlError, also after `timeout` ms. */
-  guests(names: readonly string[], timeout?: Millis): Promise<GuestsResult>;
-  /** Resolves with what was found, also when the guest is not added. */
-  guestAdd(command: GuestAddCommand): Promise<GuestAddResult>;
-}
-
-/** `get` and `post` reject with ControlError, also for a problem document. */
-function createGuestClient(
-  get: (path: string) => Promise<unknown>,
-  post: (path: string, body: object, timeout?: Millis) => Promise<unknown>,
-): GuestClient {
-  return {
-    guestMayStart: async (name, coming) =>
-      (await get(`/v1/guests/${encodeURIComponent(name)}/start?coming=${coming}`)) as GuestVerdict,
-    guests: async (names, timeout) => (await post('/v1/guests/look', { names }, timeout)) as GuestsResult,
-    guestAdd: async ({ name, ...rest }) =>
-      (await post(`/v1/guests/${encodeURIComponent(name)}/add`, rest)) as GuestAddResult,
-  };
-}
-
-/** The requests of DRBD's handlers; see client.ts for how they are sent. */
-interface DrbdClient {
-  /** Resolves shortly after the command's `patience` at the latest; rejects with ControlError. */
-  drbdFencePeer(command: DrbdFencePeerCommand): Promise<DrbdFencePeerResult>;
-  drbdSynced(command: DrbdSyncedCommand): Promise<void>;
-  drbdUseData(command: DrbdUseDataCommand): Promise<CommandResult>;
-}
-
-/** Longest wait for DRBD to take a decision. */
-const USE_DATA_MS: Millis = 150_000;
-/** Time for the answer after the daemon has ended the wait: one that takes longer is stuck. */
-const SLACK: Millis = 5_000;
-
-/** `post` rejects with ControlError, also after `timeout`. */
-function createDrbdClient(
-  post: (path: string, body: object, timeout: Millis) => Promise<unknown>,
-): DrbdClient {
-  const of = (resource: string, what: string): string => `/v1/drbd/${encodeURIComponent(resource)}/${what}`;
-  return {
-    async drbdFencePeer({ resource, names, address, peerId, patience }) {
-      const peers = names.join(' ');
-      const body = {
-        ...(peers !== '' && { peers }),
-        ...(address !== '' && { address }),
-        ...(peerId !== undefined && { peerId }),
-        patience: Math.ceil(patience / 1_000),
-      };
-      return (await post(of(resource, 'fence-peer'), body, patience + SLACK)) as DrbdFencePeerResult;
-    },
-    async drbdSynced({ resource, handler }) {
-      await post(of(resource, 'synced'), { handler }, SLACK);
-    },
-    drbdUseData: async ({ resource, ...decision }) =>
-      (await post(of(resource, 'use-data'), decision, USE_DATA_MS)) as CommandResult,
-  };
 }

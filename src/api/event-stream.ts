@@ -5,7 +5,7 @@
 import type { ServerResponse } from 'node:http';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
-import type { ReadControl } from './route.ts';
+import type { ReadControl } from './operations.ts';
 
 /** A comment is sent this often, so that a client may take 3 missed ones for a dead daemon. */
 export const KEEPALIVE: Millis = 15_000;

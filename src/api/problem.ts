@@ -1,23 +1,20 @@
 /** Errors of the HTTP API as problem documents (RFC 9457), in words that an administrator can act on. */
 
-import type { CommandResult, ConfigPushResult, ReloadResult } from '#src/api/types/commands.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
-import type { Step } from '#src/conditions/step.ts';
+import { ResultCode } from './types/result-code.ts';
+import { type Infer, integer, list, nullable, object, oneOf, optional, text } from './types/schema.ts';
+import { steps } from './types/status.ts';
 
-export interface Problem {
-  /** `about:blank` always: the status and `code` say which problem it is. */
-  readonly type: 'about:blank';
-  readonly title: string;
-  readonly status: number;
-  readonly detail: string;
-  /** Set for a refused or failed command: rgmanager's word for the result, and the owner after it. */
-  readonly code?: ResultCode;
-  readonly owner?: string | null;
-  /** The commands that `detail` proposes, as data. */
-  readonly steps?: readonly Step[];
-  /** Set for a refused configuration: the problems of the file, line by line. */
-  readonly problems?: readonly string[];
-}
+export type Problem = Infer<typeof Problem>;
+export const Problem = object({
+  type: oneOf(['about:blank']),
+  title: text(),
+  status: integer(),
+  detail: text(),
+  code: optional(ResultCode),
+  owner: optional(nullable(text('Node that owns the service after a refused or failed command'))),
+  steps: optional(steps),
+  problems: optional(list(text(), 'Errors in a refused configuration, one line each')),
+});
 
 /** Thrown by route handlers and the body reader; answered as its problem document. */
 export class ProblemError extends Error {
@@ -48,31 +45,12 @@ export function problem(status: number, detail: string): Problem {
   return { type: 'about:blank', title: TITLES[status] ?? 'Error', status, detail };
 }
 
-/** A command that was refused or failed, with its result code kept for clients that print rgmanager's texts. */
-export function commandProblem(result: CommandResult): Problem {
-  const base = problem(statusOf(result.code), result.message);
-  const { code, owner, steps } = result;
-  return { ...base, code, owner, ...(steps && { steps }) };
-}
-
-export function reloadProblem(result: ReloadResult): Problem {
-  return { ...problem(422, result.message), problems: result.problems };
-}
-
-export function pushProblem(result: ConfigPushResult): Problem {
-  const status = result.code === 'INVAL' || result.code === 'FAIL' ? 422 : statusOf(result.code);
-  const { code, problems, steps } = result;
-  return { ...problem(status, result.message), code, problems, ...(steps && { steps }) };
-}
-
-/** The result of a command that was carried out. Throws ProblemError for any other. */
-export function successOf(result: CommandResult): CommandResult {
-  if (result.code !== 'SUCCESS') throw new ProblemError(commandProblem(result));
-  return result;
+export function refuse(status: number, detail: string): never {
+  throw new ProblemError(problem(status, detail));
 }
 
 /** The HTTP status that fits a result best; clients that care read `code`. */
-function statusOf(code: ResultCode): number {
+export function statusOf(code: ResultCode): number {
   switch (code) {
     case 'SUCCESS':
       return 200;

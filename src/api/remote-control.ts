@@ -5,16 +5,12 @@
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import { implement, invoke } from './operation.ts';
+import { OPERATIONS, type ReadControl } from './operations.ts';
 import { ProblemError, problem } from './problem.ts';
-import type { ReadControl } from './route.ts';
 import { createTurns } from './turns.ts';
 
-type Question =
-  | readonly ['status']
-  | readonly ['events', after: number]
-  | readonly ['explain', service: string]
-  | readonly ['why', name: string]
-  | readonly ['may-start', guest: string, coming: boolean];
+type Question = readonly [operation: string, args: readonly unknown[]];
 
 interface Asked {
   readonly id: number;
@@ -60,7 +56,7 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     inTurn(() => {
       const { id, question } = message as Asked;
       // Up to its first wait, the answer is computed within the turn.
-      const answer = new Promise((resolve) => resolve(answerTo(control, question)));
+      const answer = new Promise((resolve) => resolve(invoke(control, ...question)));
       // Also reached when an answer can't be sent to the other thread.
       answer
         .then((found) => tell({ id, answer: found }))
@@ -74,21 +70,6 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     leave();
     tellEvents();
   };
-}
-
-function answerTo(control: ReadControl, question: Question): unknown {
-  switch (question[0]) {
-    case 'status':
-      return control.status();
-    case 'events':
-      return control.events(question[1]);
-    case 'explain':
-      return control.explain(question[1]);
-    case 'why':
-      return control.why(question[1]);
-    case 'may-start':
-      return control.guests.mayStart(question[1], question[2]);
-  }
 }
 
 /** Asks the node in the other thread. */
@@ -117,15 +98,9 @@ export function remoteControl(channel: Channel): ReadControl {
     channel.send({ id: last, question } satisfies Asked);
     return asked.promise;
   });
+  const forEveryone = OPERATIONS.filter(({ access }) => access === 'everyone');
   return {
-    status: () => ask(['status']) as ReturnType<ReadControl['status']>,
-    events: (after) => ask(['events', after]) as ReturnType<ReadControl['events']>,
-    explain: (service) => ask(['explain', service]) as ReturnType<ReadControl['explain']>,
-    why: (name) => ask(['why', name]) as ReturnType<ReadControl['why']>,
-    guests: {
-      mayStart: (guest, coming) =>
-        ask(['may-start', guest, coming]) as ReturnType<ReadControl['guests']['mayStart']>,
-    },
+    ...(implement(forEveryone, (...question) => ask(question)) as ReadControl),
     onEvent(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

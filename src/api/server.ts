@@ -5,14 +5,16 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { ClusterControl } from '#src/api/types/commands.ts';
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
-import { readBody } from './body.ts';
+import openApi from '../../docs/openapi.json' with { type: 'json' };
 import { streamEvents } from './event-stream.ts';
+import { METRICS_TYPE } from './metrics/exposition.ts';
+import { renderMetrics } from './metrics/metrics.ts';
+import { invoke, type Operation } from './operation.ts';
+import type { ClusterControl, ReadControl } from './operations.ts';
 import { limitClients } from './places.ts';
 import { type Problem, ProblemError, problem } from './problem.ts';
-import type { ReadControl, Route } from './route.ts';
-import { match, sequence } from './routes.ts';
+import { match, parseRequest, readBody } from './request.ts';
 
 export type ControlOptions = Served & ServerOptions;
 
@@ -136,32 +138,40 @@ async function dispatch(
     throw new ProblemError(problem(405, `${pathname} takes ${found.allowed.join(' or ')}, not ${method}`));
   }
   const { route, path } = found;
-  const query = new URLSearchParams(search);
-  if (route.method === 'GET' && route.confidential === undefined) {
-    const body = await readBody(request, route.bodyLimit);
-    const { control } = options;
-    if (route.answer !== 'stream') {
-      const found = await route.answer({ control, path, query, body });
-      return route.type === undefined
-        ? sendJson(response, found)
-        : send(response, 200, route.type, String(found));
+  if (options.access === 'read' && route.access !== 'everyone')
+    throw new ProblemError(problem(403, notHere(route)));
+  const fields = parseRequest(
+    route,
+    path,
+    new URLSearchParams(search),
+    await readBody(request, route.bodyLimit),
+  );
+  const { control } = options;
+  switch (route.name) {
+    case 'stream': {
+      if (streams.size >= MAX_STREAMS)
+        throw new ProblemError(
+          problem(503, `${MAX_STREAMS} clients follow the events already: end some of them`),
+        );
+      const after = (fields['after'] as number | undefined) ?? lastEventId(request);
+      const end = streamEvents(response, control, options.clock, after);
+      streams.add(end);
+      response.on('close', () => streams.delete(end));
+      return;
     }
-    if (streams.size >= MAX_STREAMS)
-      throw new ProblemError(
-        problem(503, `${MAX_STREAMS} clients follow the events already: end some of them`),
+    case 'metrics':
+      return send(response, 200, METRICS_TYPE, await renderMetrics(control));
+    case 'openApi':
+      return sendJson(response, openApi);
+    default:
+      return sendJson(
+        response,
+        route.reply.encode(await invoke(control, route.name, route.toArgs(fields)), fields),
       );
-    const after = sequence(query, 'after') ?? lastEventId(request);
-    const end = streamEvents(response, control, options.clock, after);
-    streams.add(end);
-    response.on('close', () => streams.delete(end));
-    return;
   }
-  if (options.access === 'read') throw new ProblemError(problem(403, notHere(route)));
-  const body = await readBody(request, route.bodyLimit);
-  sendJson(response, await route.answer({ control: options.control, path, query, body }));
 }
 
-function notHere({ method }: Route): string {
+function notHere({ method }: Operation): string {
   return method === 'GET'
     ? 'this is not for everyone on the host: ask at control.sock'
     : 'this socket is for reading only; commands go to control.sock';

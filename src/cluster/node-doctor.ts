@@ -3,14 +3,8 @@
  * wrong with all that is judged by the command line.
  */
 
-import type {
-  ClockDifference,
-  DoctorControl,
-  DoctorNode,
-  KeyFacts,
-  MemberLook,
-  StrayCopy,
-} from '#src/api/types/doctor.ts';
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { ClockDifference, DoctorNode, KeyFacts, MemberLook, StrayCopy } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -35,7 +29,7 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
 }
 
-export interface NodeDoctor extends DoctorControl {
+export interface NodeDoctor extends HandlersOf<'doctor'> {
   /** Answers another member. Never rejects. */
   answer(): Promise<MemberLook>;
 }

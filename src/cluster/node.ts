@@ -3,7 +3,7 @@
  * Operators reach the parts through ClusterControl.
  */
 
-import type { ClusterControl } from '#src/api/types/commands.ts';
+import type { ClusterControl } from '#src/api/operations.ts';
 import type { StatusDocument, Warning } from '#src/api/types/status.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { CommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
@@ -168,16 +168,10 @@ export class Node implements ClusterControl {
     this.#parts.operators.confirmDown(command);
   readonly reload: ClusterControl['reload'] = (wait) => this.#parts.maintenance.reload(wait);
   readonly restart: ClusterControl['restart'] = async () => this.#parts.maintenance.restart();
-  readonly configPush: ClusterControl['configPush'] = (command) =>
-    this.#parts.configManager.pushAndLook(command);
-  readonly configRestore: ClusterControl['configRestore'] = (command) =>
-    this.#parts.configManager.restore(command);
-  readonly configDiff: ClusterControl['configDiff'] = (text, name) =>
-    this.#parts.configManager.diff(text, name);
-  readonly configCheck: ClusterControl['configCheck'] = (text, name) =>
-    this.#parts.configManager.check(text, name);
-  readonly config: ClusterControl['config'] = (version) => this.#parts.configManager.show(version);
-  readonly configHistory: ClusterControl['configHistory'] = () => this.#parts.configManager.history();
+
+  get config(): ClusterControl['config'] {
+    return this.#parts.configManager;
+  }
 
   #configChanged(config: ClusterConfig, digest: string, added: readonly string[]): void {
     const { membership, local, watches } = this.#parts;

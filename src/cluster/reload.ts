@@ -13,7 +13,7 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 export interface MaintenanceDeps extends Pick<NodeContext, 'config' | 'membership' | 'nextChange'> {
   readonly node: Pick<NodeDeps, 'self' | 'keys' | 'rereadKeys' | 'restart'>;
   readonly leaving: () => boolean;
-  readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
+  readonly configManager: Pick<ConfigManager, 'localConfig' | 'apply'>;
   /** Takes up new keys. */
   readonly use: (keys: ClusterKeys) => void;
 }
@@ -69,7 +69,7 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
       if (unsafe.length > 0) return refuse('these keys would cut nodes off; the keys in use stay', unsafe);
       const { digest, text } = next;
       if (digest !== configManager.localConfig.current.digest) {
-        const push = configManager.push({ text, who: node.self.name, why: 'reload' });
+        const push = configManager.apply({ text, who: node.self.name, why: 'reload' });
         const pushed = await (wait ? push : decided(next, problems, push));
         if (!pushed.ok) return refuse(pushed.message, pushed.problems);
         keys = nextKeys;

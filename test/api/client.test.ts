@@ -58,6 +58,20 @@ test.each(['FAIL', 'ABORT', 'NOSERVICE', 'AGAIN', 'DEPEND', 'INVAL', 'QUORUM', '
   },
 );
 
+test('responses of other versions are returned even if they do not match the schema', async () => {
+  const { client, cluster } = await serve();
+  const { waits: _missing, ...older } = healthy();
+  const other = { ...older, state: 'new-state', newField: true };
+  cluster.document = other as never;
+  expect(await client.status()).toEqual(other);
+});
+
+test('an empty optional text is omitted from the request', async () => {
+  const { client } = await serve();
+  const command = { resource: 'r0', node: 'node1', who: '', dryRun: true };
+  expect(await client.drbd.useData(command)).toMatchObject({ code: 'SUCCESS' });
+});
+
 test('a refused reload carries the problems', async () => {
   const { client, cluster } = await serve();
   cluster.reloadResult = { ok: false, message: '1 error', problems: ['cluster.xml:4:24: error: no'] };

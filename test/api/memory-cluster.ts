@@ -1,6 +1,6 @@
 /** A cluster that lives in memory behind the control API: what it is told is remembered, what it says is set by the test. */
+import type { ClusterControl } from '#src/api/operations.ts';
 import type {
-  ClusterControl,
   CommandResult,
   ConfigCheck,
   ConfigDiff,
@@ -99,20 +99,22 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
         return Promise.resolve(cluster.guestAddResult);
       },
     },
-    configPush: (command) => {
-      cluster.told.push({ kind: 'config-push', ...command });
-      return Promise.resolve(cluster.pushResult);
-    },
-    configRestore: (command) => {
-      cluster.told.push({ kind: 'config-restore', ...command });
-      return Promise.resolve(cluster.pushResult);
-    },
-    configDiff: (text, name) => Promise.resolve(text === 'broken' ? brokenFile(name) : DIFF),
-    configCheck: () => Promise.resolve(CHECK),
-    config: (version) => Promise.resolve(version === undefined || version === 9 ? CONFIG : undefined),
-    configHistory: () => {
-      const { digest, by, why } = CONFIG;
-      return Promise.resolve([{ version: 9, digest, at: 1_800_000_000_000, by, why, inUse: true }]);
+    config: {
+      push: (command) => {
+        cluster.told.push({ kind: 'config-push', ...command });
+        return Promise.resolve(cluster.pushResult);
+      },
+      restore: (command) => {
+        cluster.told.push({ kind: 'config-restore', ...command });
+        return Promise.resolve(cluster.pushResult);
+      },
+      diff: (text, name) => Promise.resolve(text === 'broken' ? brokenFile(name) : DIFF),
+      check: () => Promise.resolve(CHECK),
+      show: (version) => Promise.resolve(version === undefined || version === 9 ? CONFIG : undefined),
+      history: () => {
+        const { digest, by, why } = CONFIG;
+        return Promise.resolve([{ version: 9, digest, at: 1_800_000_000_000, by, why, inUse: true }]);
+      },
     },
     status: () => cluster.document,
     events: (after) => kept.filter((event) => event.sequence > after),

@@ -1,32 +1,62 @@
-/** The API's description tells the truth: it lists the routes there are, and docs/openapi.json is the served one. */
+/** docs/openapi.json, which the daemon serves, matches the table of operations. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { openApi } from '#src/api/openapi.ts';
-import { ROUTES, SERVICE_VERBS } from '#src/api/routes.ts';
+import { OPERATIONS, ROUTES } from '#src/api/operations.ts';
 import { VERSION } from '#src/wire/version.ts';
+import { openApi } from '../../tools/reference/openapi.ts';
 
-interface Document {
-  readonly paths: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  readonly components: { readonly schemas: Readonly<Record<string, unknown>> };
-}
+const document = openApi();
+const { schemas } = (JSON.parse(document) as { components: { schemas: object } }).components;
 
-test('the document describes every route and no other', () => {
-  const { paths } = openApi() as unknown as Document;
-  const described = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
+test('docs/openapi.json is up to date (npm run reference writes it)', () => {
+  expect(readFileSync('docs/openapi.json', 'utf8')).toBe(document);
+});
+
+test('every referenced schema exists', () => {
+  const references = [...document.matchAll(/"\$ref": "(.*)"/g)].map(([, target]) => target);
+  expect(references).toContain('#/components/schemas/NodeStatus');
+  expect(Object.keys(schemas).map((name) => `#/components/schemas/${name}`)).toEqual(
+    expect.arrayContaining(references),
   );
-  expect(described.sort()).toEqual(ROUTES.map((route) => `${route.method} ${route.path}`).sort());
-  expect(JSON.stringify(paths)).toContain(JSON.stringify(SERVICE_VERBS));
 });
 
-test('every schema that is referred to exists', () => {
-  const { components } = openApi() as unknown as Document;
-  const names = JSON.stringify(openApi()).matchAll(/"#\/components\/schemas\/(\w+)"/g);
-  for (const [, name] of names) expect(Object.keys(components.schemas)).toContain(name);
+test('response schemas permit the fields of later versions', () => {
+  expect(JSON.stringify(schemas)).not.toContain('"additionalProperties":false');
 });
 
-test('docs/openapi.json is what the daemon serves (vitest -u writes it)', async () => {
-  await expect(`${JSON.stringify(openApi(), null, 2)}\n`).toMatchFileSnapshot('../../docs/openapi.json');
+test('every path parameter has a schema', () => {
+  for (const { path, fields } of ROUTES)
+    expect(Object.keys(fields.path).sort()).toEqual(
+      [...path.matchAll(/{(\w+)}/g)].map(([, name]) => name).sort(),
+    );
+});
+
+test('only these operations are open to everyone on the host', () => {
+  const open = ROUTES.filter(({ access }) => access === 'everyone').map(({ name }) => name);
+  expect(open).toEqual([
+    'status',
+    'events',
+    'explain',
+    'why',
+    'guests.mayStart',
+    'stream',
+    'metrics',
+    'openApi',
+  ]);
+});
+
+test('the coordinator accepts the command names that released daemons forward', () => {
+  expect(OPERATIONS.map(({ forward }) => forward)).toEqual(
+    expect.arrayContaining([
+      'service',
+      'explain',
+      'fence',
+      'fence-test',
+      'confirm-down',
+      'restrict',
+      'config-push',
+    ]),
+  );
 });
 
 test('the version is that of package.json', () => {

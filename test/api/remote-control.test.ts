@@ -1,8 +1,8 @@
 /** The status in another thread: no answer is older than its question, and a crowd costs the node one answer. */
 import { MessageChannel } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
+import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote, remoteControl } from '#src/api/remote-control.ts';
-import type { ReadControl } from '#src/api/route.ts';
 import { createClock } from '#src/host/clock.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 import { memoryCluster } from './memory-cluster.ts';

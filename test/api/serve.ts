@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
-import type { ReadControl } from '#src/api/route.ts';
+import type { ReadControl } from '#src/api/operations.ts';
 import { type ControlServer, serveControl } from '#src/api/server.ts';
 import { createClock } from '#src/host/clock.ts';
 import { claim, publish, remove } from '#src/host/control-socket.ts';

@@ -4,8 +4,8 @@ import { request as httpRequest } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { BODY_LIMIT } from '#src/api/body.ts';
 import { createControlClient } from '#src/api/client.ts';
+import { BODY_LIMIT } from '#src/api/request.ts';
 import { serveControl } from '#src/api/server.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -84,6 +84,54 @@ const REFUSALS: readonly (readonly [
   ['a node where none belongs', 'POST', '/v1/services/web/disable', '{"node":"node1"}', 400, /takes no node/],
   ['an unknown fence action', 'POST', '/v1/nodes/node2/fence', '{"action":"on"}', 400, /off or reboot/],
   ['a voucher without a name', 'POST', '/v1/nodes/node2/confirm-down', '{}', 400, /who is missing/],
+  [
+    'a required field that is null',
+    'POST',
+    '/v1/maintenance',
+    '{"on":null}',
+    400,
+    /^on is missing: true begins, false ends$/,
+  ],
+  [
+    'a count out of range',
+    'POST',
+    '/v1/drbd/r0/fence-peer',
+    '{"patience":601}',
+    400,
+    /^patience must be a whole number from 0 to 600$/,
+  ],
+  [
+    'an empty file',
+    'POST',
+    '/v1/config/diff',
+    '{"text":""}',
+    400,
+    /^text is missing: what stands in cluster.xml$/,
+  ],
+  [
+    'attributes in an array',
+    'POST',
+    '/v1/guests/g/add',
+    '{"who":"x","attributes":[]}',
+    400,
+    /^attributes must be an object of texts$/,
+  ],
+  [
+    'a path field in the body',
+    'POST',
+    '/v1/nodes/node2/fence',
+    '{"node":"node1"}',
+    400,
+    /^unknown field "node" \(known: action\)$/,
+  ],
+  [
+    'a query flag that is not a boolean',
+    'POST',
+    '/v1/reload?wait=no',
+    '',
+    400,
+    /^wait must be true or false$/,
+  ],
   ['a broken escape', 'POST', '/v1/services/%E0%A4%A/enable', '', 400, /broken % escape/],
   ['a number that is none', 'GET', '/v1/events?after=-1', '', 400, /after must be a whole number/],
   ['a body that is too long', 'POST', '/v1/reload', 'x'.repeat(BODY_LIMIT + 1), 413, /65536 bytes/],

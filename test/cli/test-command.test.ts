@@ -217,14 +217,17 @@ describe('the real thing', () => {
     const [before, now] = [await named('before'), await named('now')];
     const failed = { ...service('service:web'), state: 'failed' } as const;
     const cluster = memoryCluster(healthy({ services: [failed] }));
-    const [document, [entry]] = [await cluster.config(undefined), await cluster.configHistory()];
+    const [document, [entry]] = [await cluster.config.show(), await cluster.config.history()];
     if (document === undefined || entry === undefined) throw new Error('no version is in force');
     let changing: readonly string[] = [];
     const daemon = await serve({
       cluster: {
         ...cluster,
-        config: (version) => Promise.resolve({ ...document, changing, stored: version === 8 ? before : now }),
-        configHistory: () => Promise.resolve([entry, { ...entry, version: 8, inUse: false }]),
+        config: {
+          ...cluster.config,
+          show: (version) => Promise.resolve({ ...document, changing, stored: version === 8 ? before : now }),
+          history: () => Promise.resolve([entry, { ...entry, version: 8, inUse: false }]),
+        },
       },
     });
     const args = ['test', 'stop', 'web', '--run', await tempFolder()];

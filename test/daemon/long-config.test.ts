@@ -19,7 +19,7 @@ test('a node of the released version follows a cluster.xml as long as one may be
     (end) => `<!--${'"'.repeat(LONGEST_CONFIG - next.length - 7)}-->${end}`,
   );
   expect(Buffer.byteLength(text)).toBe(LONGEST_CONFIG);
-  const result = await n1.client.configPush({ text, who: 'alice on n1', why: '' });
+  const result = await n1.client.config.push({ text, who: 'alice on n1', why: '' });
   expect(result).toMatchObject({ ok: true });
   await n2.statusWhere('it follows', ({ configVersion }) => configVersion === 99);
 });

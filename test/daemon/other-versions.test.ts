@@ -54,7 +54,7 @@ test('a cluster goes back to the released version, and meets what a later one ha
   const [, old] = await startBoth(cluster, released, (states) => states['service:a'] === 'started');
   expect(statesOf(await old.status())).toEqual({ 'service:a': 'started', 'service:b': 'disabled' });
   expect(old.stdout()).not.toContain('corrupt');
-  expect(await old.client.configHistory()).toHaveLength(1);
+  expect(await old.client.config.history()).toHaveLength(1);
 
   for (const node of NODES) await cluster.cutPower(node);
   for (const node of NODES) writeAsLater(`${cluster.state(node)}/ledger`);

@@ -85,12 +85,12 @@ test.skipIf(process.getuid?.() !== 0)('a node opens what the released version ha
   });
   expect(started.services.map(({ owner }) => owner).filter((owner) => owner === 'node2')).toEqual([]);
 
-  const history = await n1.client.configHistory();
+  const history = await n1.client.config.history();
   expect(history.map(({ version, by, why }) => [version, by, why])).toEqual([
     ...[4, 3, 2].map((version) => [version, 'root on node1', `reference version ${version}`]),
     [1, "the nodes' own files", ''],
   ]);
-  expect((await n1.client.config(2)).text).toContain('passwd="***"');
+  expect((await n1.client.config.show(2)).text).toContain('passwd="***"');
   expect(readFileSync(`${stateOf(cluster, 'n1')}/starts`, 'utf8').trim()).toBe('2');
   expect(readFileSync(`${stateOf(cluster, 'n1')}/events.jsonl`, 'utf8').startsWith(before)).toBe(true);
   for (const daemon of [n1, n2]) expect(daemon.log().filter(({ level }) => level === 'error')).toEqual([]);

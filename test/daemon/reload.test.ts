@@ -65,7 +65,7 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
     <service name="c" domain="first">${sleeper('c')}</service>`;
   await cluster.configure({ version: 2, rm });
   const text = await readFile(cluster.config, 'utf8');
-  const diff = await n2.client.configDiff(text, 'new.xml');
+  const diff = await n2.client.config.diff(text, 'new.xml');
   expect(diff).toMatchObject({ ok: true, objections: [] });
   expect(diff.services.map(({ service, change, stop, start }) => [service, change, stop, start])).toEqual([
     ['service:a', 'removed', ['process:a'], []],
@@ -73,7 +73,7 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
     ['service:c', 'added', [], ['process:c']],
   ]);
 
-  const result = await n2.client.configPush({ text, who: 'alice on n2', why: 'a test' });
+  const result = await n2.client.config.push({ text, who: 'alice on n2', why: 'a test' });
   expect(result).toMatchObject({ ok: true, problems: [] });
   expect(result.message).toMatch(/^version 2 \(\w{12}\) is in force on n1, n2$/);
   expect(await cluster.processes('service:a')).toEqual([]);
@@ -84,10 +84,10 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
     await daemon.statusWhere('all follow', ({ services, waits }) => {
       return waits.length === 0 && services.map(({ id }) => id).join() === 'service:b,service:c';
     });
-    const [newest, before] = await daemon.client.configHistory();
+    const [newest, before] = await daemon.client.config.history();
     expect(newest).toMatchObject({ version: 2, by: 'alice on n2', why: 'a test', inUse: true });
     expect(before).toMatchObject({ version: 1, inUse: false });
-    expect((await daemon.client.config(1)).text).toContain('config_version="1"');
+    expect((await daemon.client.config.show(1)).text).toContain('config_version="1"');
   }
   await n2.statusWhere('its file is replaced', ({ warnings }) => warnings.length === 0);
   expect(await readFile(other, 'utf8')).toBe(text);
@@ -109,7 +109,7 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
 test('no password is lost by editing what config show prints, by a file that holds that, or by a restore', async () => {
   const cluster = await createCluster({ spoil: [['plug="n1"', 'plug="n1" passwd="s3cret"']] });
   const [n1, n2] = await cluster.startPair();
-  const shown = (await n1.client.config()).text;
+  const shown = (await n1.client.config.show()).text;
   expect(shown).toContain('passwd="***"');
   const who = 'alice on n2';
 
@@ -117,8 +117,8 @@ test('no password is lost by editing what config show prints, by a file that hol
     .replace('config_version="1"', 'config_version="2"')
     .replace('fence_loop_limit="0"', 'fence_loop_limit="5"');
   const others = ['<fence_daemon>'];
-  expect(await n2.client.configDiff(text, 'new.xml')).toMatchObject({ ok: true, services: [], others });
-  expect(await n2.client.configPush({ text, who, why: '' })).toMatchObject({ ok: true });
+  expect(await n2.client.config.diff(text, 'new.xml')).toMatchObject({ ok: true, services: [], others });
+  expect(await n2.client.config.push({ text, who, why: '' })).toMatchObject({ ok: true });
   await n1.statusWhere('its file is replaced', ({ warnings }) => warnings.length === 0);
   const file = (): Promise<string> => readFile(cluster.config, 'utf8');
   await expect.poll(file).toBe(text.replace('***', 's3cret'));
@@ -126,7 +126,7 @@ test('no password is lost by editing what config show prints, by a file that hol
   const stranger = text
     .replace('fencedevice name="f-n1"', 'fencedevice name="new" port="1"')
     .replace('"2"', '"3"');
-  expect(await n1.client.configPush({ text: stranger, name: 'new.xml', who, why: '' })).toMatchObject({
+  expect(await n1.client.config.push({ text: stranger, name: 'new.xml', who, why: '' })).toMatchObject({
     ok: false,
     problems: expect.arrayContaining([expect.stringMatching(/^new\.xml:\d+:\d+: error: .*passwd is hidden/)]),
   });
@@ -135,8 +135,8 @@ test('no password is lost by editing what config show prints, by a file that hol
   expect(await n1.client.reload()).toMatchObject({ ok: true });
   expect(await file()).toContain('s3cret');
 
-  expect(await n2.client.configRestore({ version: 1, who, why: '' })).toMatchObject({ ok: true });
-  const { digest } = await n2.client.config(3);
+  expect(await n2.client.config.restore({ version: 1, who, why: '' })).toMatchObject({ ok: true });
+  const { digest } = await n2.client.config.show(3);
   await n1.statusWhere('it is in force', ({ configDigest }) => configDigest === digest);
   const first = shown.replace('***', 's3cret');
   await expect.poll(file).toBe(first.replace('config_version="1"', 'config_version="3"'));

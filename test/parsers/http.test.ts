@@ -3,15 +3,15 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readBody } from '#src/api/body.ts';
+import { ROUTES } from '#src/api/operations.ts';
 import { ProblemError } from '#src/api/problem.ts';
-import { match, ROUTES } from '#src/api/routes.ts';
+import { match, readBody } from '#src/api/request.ts';
 import { damaged, forAll, forAllAsync } from './damaged.ts';
 
 test('every name comes through a path as it is', () => {
   forAll(fc.string({ unit: 'grapheme', minLength: 1 }), (id) => {
     const found = match('POST', `/v1/services/${encodeURIComponent(id)}/enable`);
-    expect(found).toMatchObject({ kind: 'route', path: { id, verb: 'enable' } });
+    expect(found).toMatchObject({ kind: 'route', path: { service: id, verb: 'enable' } });
   });
 });
 

@@ -78,7 +78,7 @@ function sources(): readonly string[] {
 /** Every changed file, beside the original ones in a copy of src; nothing imports them. Their paths from `folder`. */
 function writeChanged(folder: string): readonly string[] {
   cpSync('src', join(folder, 'src'), { recursive: true });
-  cpSync('package.json', join(folder, 'package.json'));
+  for (const file of ['package.json', 'docs/openapi.json']) cpSync(file, join(folder, file));
   symlinkSync(join(process.cwd(), 'node_modules'), join(folder, 'node_modules'));
   const compilerOptions = { noUnusedLocals: false, noUnusedParameters: false };
   const config = { extends: join(process.cwd(), 'tsconfig.json'), compilerOptions, include: ['src'] };

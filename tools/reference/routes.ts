@@ -1,60 +1,32 @@
-/** The table of routes in docs/http-api.md, from the document that the API serves about itself. */
-import { openApi } from '#src/api/openapi.ts';
-import { ROUTES } from '#src/api/routes.ts';
+/** The table of routes in docs/http-api.md. */
+import type { Operation } from '#src/api/operation.ts';
+import { ROUTES } from '#src/api/operations.ts';
 import { code, table } from './markdown.ts';
-
-interface Schema {
-  readonly $ref?: string;
-  readonly properties?: object;
-}
-
-interface Operation {
-  readonly summary: string;
-  readonly parameters?: readonly { readonly name: string; readonly in: string }[];
-  readonly requestBody?: {
-    readonly content: {
-      readonly 'application/json': {
-        readonly schema: { readonly properties: object; readonly required: readonly string[] };
-      };
-    };
-  };
-  readonly responses: {
-    readonly 200: { readonly content: Readonly<Record<string, { readonly schema: Schema }>> };
-  };
-}
+import { COMPONENTS, isRequired } from './openapi.ts';
 
 export function routeTable(): string {
-  const paths = openApi()['paths'] as Readonly<Record<string, Readonly<Record<string, Operation>>>>;
-  const rows = Object.entries(paths).flatMap(([path, operations]) =>
-    Object.entries(operations).map(([method, { summary, parameters = [], requestBody, responses }]) => {
-      const query = parameters.filter((one) => one.in === 'query').map(({ name }) => `${name}=`);
-      const route = ROUTES.find((one) => one.path === path && one.method === method.toUpperCase());
-      const isOpen = route?.method === 'GET' && route.confidential !== true;
-      return [
-        `\`${method.toUpperCase()} ${path}${query.length === 0 ? '' : `?${query.join('&')}`}\``,
-        isOpen ? 'all' : 'operators',
-        summary,
-        bodyText(requestBody),
-        answerText(responses[200].content),
-      ];
-    }),
-  );
+  const rows = ROUTES.map(({ route, access, summary, fields, reply }) => {
+    const query = Object.keys(fields.query).map((name) => `${name}=`);
+    return [
+      `\`${route}${query.length === 0 ? '' : `?${query.join('&')}`}\``,
+      access === 'everyone' ? 'all' : 'operators',
+      summary,
+      bodyText(fields),
+      reply.type ?? schemaText(reply.schema),
+    ];
+  });
   return table(['route', 'for', 'what it does', 'body', 'answer'], rows);
 }
 
-/** The fields of a body, first those that it must have. */
-function bodyText(requestBody: Operation['requestBody']): string {
-  if (requestBody === undefined) return '';
-  const { properties, required } = requestBody.content['application/json'].schema;
-  const optional = Object.keys(properties).filter((name) => !required.includes(name));
-  const may = optional.length === 0 ? '' : `[${code(optional)}]`;
-  return [code(required), may].filter((text) => text !== '').join(' ');
+/** The required fields come first. */
+function bodyText({ body }: Operation['fields']): string {
+  const required = Object.entries(body).flatMap(([name, schema]) => (isRequired(schema) ? [name] : []));
+  const optional = Object.keys(body).filter((name) => !required.includes(name));
+  return [code(required), optional.length === 0 ? '' : `[${code(optional)}]`].filter((text) => text !== '').join(' ');
 }
 
-/** The name of the answer's schema in openapi.json, or its fields; a media type for what is no JSON. */
-function answerText(content: Operation['responses'][200]['content']): string {
-  const [[type, { schema }] = ['', { schema: {} }]] = Object.entries(content);
-  if (type !== 'application/json') return type;
-  if (schema.$ref !== undefined) return schema.$ref.replace(/.*\//, '');
-  return code(Object.keys(schema.properties ?? {}));
+/** The name of the schema in openapi.json, or its fields. */
+function schemaText(schema: object): string {
+  const name = Object.keys(COMPONENTS).find((one) => COMPONENTS[one] === schema);
+  return name ?? code(Object.keys((schema as { entries?: object }).entries ?? {}));
 }

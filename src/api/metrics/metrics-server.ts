@@ -4,8 +4,8 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { ReadControl } from '../operations.ts';
 import { limitClients } from '../places.ts';
-import type { ReadControl } from '../route.ts';
 import { METRICS_TYPE } from './exposition.ts';
 import { renderMetrics } from './metrics.ts';
 

@@ -1,5 +1,5 @@
 /** `GET /metrics`: what a daemon answers to Prometheus. The same text is served on unix sockets and over TCP. */
-import type { ReadControl } from '#src/api/route.ts';
+import type { ReadControl } from '#src/api/operations.ts';
 import { createEventTally, type EventTally } from './event-tally.ts';
 import { metricsText, up } from './exposition.ts';
 import { statusMetrics } from './status-metrics.ts';

@@ -1,65 +1,101 @@
-/** What `picket doctor` gets from the daemons. Fields are only added: members may be of different versions. */
-import type { ConfigProblem } from '#src/config/model.ts';
-import type { DrbdProblem, DrbdResource, Millis } from '#src/host/ports.ts';
+/** What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions. */
+import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import type { StatusDocument } from './status.ts';
+import { configProblem } from './commands.ts';
+import {
+  duration,
+  flag,
+  type Infer,
+  integer,
+  list,
+  nullable,
+  number,
+  object,
+  onlyTrue,
+  optional,
+  schemaOf,
+  text,
+  time,
+  union,
+} from './schema.ts';
+import { StatusDocument } from './status.ts';
 
-export interface DoctorControl {
-  /** Has every member look at itself, each within a deadline. Never rejects. */
-  look(): Promise<DoctorResult>;
-}
+const hostFacts = schemaOf<HostFacts>()(
+  object({
+    unit: optional(object({ state: text(), atBoot: flag(), restarts: integer(), since: nullable(time()) })),
+    clock: optional(object({ synchronised: flag(), by: text(), mend: list(text()) })),
+    disk: optional(object({ path: text(), mount: text(), readOnly: flag(), free: number(), size: number() })),
+    slowest: optional(object({ ms: duration(), at: time() }, 'The slowest write of the last hour')),
+    silent: list(text(), 'Checks that timed out'),
+  }),
+);
 
-export interface DoctorResult {
-  /** Every node of cluster.xml. */
-  readonly nodes: readonly DoctorNode[];
-  /** Number of guests in cluster.xml. */
-  readonly guests: number;
-}
+const drbdConnection = object({
+  name: text(),
+  peerId: optional(integer()),
+  state: text(),
+  peerRole: text(),
+  peerDisks: list(text()),
+  resyncs: optional(list(object({ state: text(), done: optional(number('Percent')) }))),
+});
 
-export interface DoctorNode {
-  readonly node: string;
-  /** Why there is no look; empty when there is one. */
-  readonly problem: string;
-  readonly look: MemberLook | null;
-  /** Clock of the node against that of the node that was asked; null for that one, and without an answer. */
-  readonly clock: ClockDifference | null;
-}
+const drbdResource = schemaOf<DrbdResource>()(
+  object({
+    name: text(),
+    role: text(),
+    suspended: list(text()),
+    disks: list(text()),
+    connections: list(drbdConnection),
+  }),
+);
 
-export interface ClockDifference {
-  /** How far it is ahead, ms; negative when it is behind. */
-  readonly ahead: Millis;
-  /** How far that may be wrong, as the answer took its time on the way. */
-  readonly unsure: Millis;
-}
+const drbdProblem = schemaOf<DrbdProblem>()(
+  object({ problem: text(), missing: optional(onlyTrue()), silent: optional(onlyTrue()) }),
+);
 
-/** Answer of a member about itself. */
-export interface MemberLook {
-  /** When the question came and when the answer left, by the member's own clock (wall-clock ms). */
-  readonly came: Millis;
-  readonly left: Millis;
-  /** When this daemon was started, wall-clock ms. */
-  readonly started: Millis;
-  readonly status: StatusDocument;
-  readonly host: HostFacts;
-  readonly key: KeyFacts;
-  /** DRBD of the host; absent where there is none. */
-  readonly drbd?: readonly DrbdResource[] | DrbdProblem;
-  /** What the host lacks for the cluster.xml in force. */
-  readonly problems: readonly ConfigProblem[];
-  /** Services that are active on this member although it does not own them; absent if there are none. */
-  readonly strays?: readonly StrayCopy[];
-}
+export type StrayCopy = Infer<typeof StrayCopy>;
+export const StrayCopy = object({
+  service: text(),
+  resources: list(text(), 'Active resources, as `type:name`'),
+});
 
-export interface StrayCopy {
-  readonly service: string;
-  /** The active resources, as `type:name`. */
-  readonly resources: readonly string[];
-}
+export type KeyFacts = Infer<typeof KeyFacts>;
+export const KeyFacts = object({
+  path: text(),
+  problem: text('Why the key file is unusable; empty if it is usable'),
+  foreign: list(text(), 'Nodes that a daemon started with this file could not authenticate'),
+});
 
-export interface KeyFacts {
-  readonly path: string;
-  /** Why the file can't be used; empty when it can. */
-  readonly problem: string;
-  /** Nodes that a daemon started with this file would not understand. */
-  readonly foreign: readonly string[];
-}
+/** A member's report about itself. */
+export type MemberLook = Infer<typeof MemberLook>;
+export const MemberLook = object({
+  came: time("When the request arrived, by the member's clock"),
+  left: time('When the response was sent'),
+  started: time('When the daemon started'),
+  status: StatusDocument,
+  host: hostFacts,
+  key: KeyFacts,
+  drbd: optional(union(list(drbdResource), drbdProblem)),
+  problems: list(configProblem, 'Requirements of the active cluster.xml that the host does not meet'),
+  strays: optional(list(StrayCopy, 'Services that are active on this member but not owned by it')),
+});
+
+export type ClockDifference = Infer<typeof ClockDifference>;
+export const ClockDifference = object({
+  ahead: duration('Offset from the clock of the queried node'),
+  unsure: duration('Maximum error of the offset'),
+});
+
+export type DoctorNode = Infer<typeof DoctorNode>;
+export const DoctorNode = object({
+  node: text(),
+  problem: text('Why `look` is null; otherwise empty'),
+  look: nullable(MemberLook),
+  clock: nullable(ClockDifference),
+});
+
+export type DoctorResult = Infer<typeof DoctorResult>;
+export const DoctorResult = object({
+  nodes: list(DoctorNode, 'Every node in cluster.xml'),
+  guests: integer('Number of guests in cluster.xml'),
+});

@@ -1,98 +1,81 @@
-/** What the status document tells of fencing: whether each node can be fenced, past fences, and the last failover. */
-import type { Millis } from '#src/host/ports.ts';
+/** The fencing part of the status document: whether each node can be fenced, past fences, and the last failover. */
+import {
+  duration,
+  flag,
+  type Infer,
+  integer,
+  list,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  text,
+  time,
+} from './schema.ts';
 
-export interface NodeFencing {
-  /** `yes`: at their last checks all other members reached what one of its methods needs. `partly`: only some did. */
-  readonly armed: 'yes' | 'partly' | 'no' | 'unknown';
-  /** Obstacles, and the nodes that see them. May be set beside `yes`, when another method works. */
-  readonly why: string;
-  /** The last proof that fencing this node works; null when none is known. */
-  readonly proven: FencingProof | null;
-}
+/** The most recent proof that fencing a node works. */
+export type FencingProof = Infer<typeof FencingProof>;
+export const FencingProof = object({
+  at: time(),
+  by: oneOf(['test', 'fence'], '`picket fence --test` from all members, or an actual fence'),
+  ms: nullable(duration('The slowest path of a test, or the time that a fence spent in agents')),
+});
 
-export interface FencingProof {
-  /** Wall-clock ms. */
-  readonly at: Millis;
-  /** `test`: `picket fence --test`, from all members. `fence`: the node was fenced. */
-  readonly by: 'test' | 'fence';
-  /** Duration: of a test, the slowest path; of a fence, the time spent in fence agents; null when that is not known. */
-  readonly ms: Millis | null;
-}
+export type NodeFencing = Infer<typeof NodeFencing>;
+export const NodeFencing = object({
+  armed: oneOf(
+    ['yes', 'partly', 'no', 'unknown'],
+    'Whether all other members, or only some, reached the devices of a method at their last check',
+  ),
+  why: text('Obstacles and the nodes that report them; can accompany `yes` if another method works'),
+  proven: nullable(FencingProof),
+});
 
-/** The device that resets a node which does not feed it. */
-export interface WatchdogStatus {
-  /** The device resets the node unless it is fed. */
-  readonly armed: boolean;
-  /** Timeout, ms; null while the watchdog is not armed. */
-  readonly timeout: Millis | null;
-  /** Time of the last feeding, wall-clock ms; null for other nodes than the one that answers. */
-  readonly fed: Millis | null;
-  /** Why the watchdog is not armed, or not fed; empty when all is well. */
-  readonly why: string;
-}
+export type WatchdogStatus = Infer<typeof WatchdogStatus>;
+export const WatchdogStatus = object({
+  armed: flag('The device resets the node unless it is fed'),
+  timeout: nullable(duration('Timeout while the watchdog is armed')),
+  fed: nullable(time('Last feed; only known for the queried node')),
+  why: text('Why the watchdog is not armed or not fed; otherwise empty'),
+});
 
-export interface FenceStatus {
-  readonly id: string;
-  readonly node: string;
-  readonly state: 'waiting' | 'running' | 'fenced' | 'retrying' | 'called-off';
-  readonly by: string;
-  readonly method: string;
-  /** The last device that was told to switch; empty before that, or when an older version did it. */
-  readonly device?: string;
-  /** Reason of the fence: why the node counted as lost. */
-  readonly why?: string;
-  /** An operator asked for it with `picket fence`. */
-  readonly asked?: boolean;
-  /** Time spent in fence agents, in the attempt that succeeded; null without one, or when none was needed. */
-  readonly agentMs?: Millis | null;
-  readonly began: Millis;
-  readonly ended: Millis | null;
-  readonly attempts: number;
-  /** Error of the last attempt, without secrets. */
-  readonly lastError: string;
-  /** Proof that the node is off: "status read off twice", "confirmed down by root" ... */
-  readonly evidence: string;
-  /** Wall-clock ms of the next try; null when none is planned. */
-  readonly retryAt?: Millis | null;
-}
+export type FenceStatus = Infer<typeof FenceStatus>;
+export const FenceStatus = object({
+  id: text(),
+  node: text(),
+  state: oneOf(['waiting', 'running', 'fenced', 'retrying', 'called-off']),
+  by: text(),
+  method: text(),
+  device: optional(text('The last device that received a power command; empty if none is known')),
+  why: optional(text('Why the node was considered lost')),
+  asked: optional(flag('An operator requested the fence')),
+  agentMs: optional(nullable(duration('Time that the successful attempt spent in fence agents'))),
+  began: time(),
+  ended: nullable(time()),
+  attempts: integer(),
+  lastError: text('Error of the last attempt, without secrets'),
+  evidence: text('Proof that the node is off, such as "status read off twice"'),
+  retryAt: optional(nullable(time('Next planned attempt'))),
+});
 
-/**
- * A loss of a node and what it took until its services ran again. The lengths follow each other without a gap, in this
- * order; each is null while it is not known.
- */
-export interface FailoverStatus {
-  /** As in the events and in `fences`. */
-  readonly id: string;
-  /** The node that was lost. */
-  readonly node: string;
-  /** Its last heartbeat, wall-clock ms; the time of the loss where `notice` is null. */
-  readonly at: Millis;
-  /** An operator asked for the fence. */
-  readonly asked: boolean;
-  /** Its host still answered ping after that. */
-  readonly hostAnswered?: boolean;
-  /** Its host was asked by ping after that, and did not answer. */
-  readonly hostSilent?: boolean;
-  /** Nor did its fence device, for a time. */
-  readonly mute?: boolean;
-  /** Its power was off before any fence device was told to switch. */
-  readonly foundOff?: boolean;
-  /** An operator confirmed that it was off: no fence device proved it. */
-  readonly confirmed?: boolean;
-  /** It had booted by itself before any fence was proven, and was back then, wall-clock ms. */
-  readonly back?: Millis;
-  /** Why it was lost, where that was not its silence alone. */
-  readonly why?: string;
-  /** It was heard all the time, and did not hear the others: links that pass one way only. */
-  readonly deaf?: boolean;
-  /** From the last heartbeat to the loss. */
-  readonly notice: Millis | null;
-  /** From the loss to the first order to a fence device; 0 where several attempts or no device were needed. */
-  readonly delay: Millis | null;
-  /** From then to the proof that the node is off. */
-  readonly fence: Millis | null;
-  /** From the proof until the last service had started. */
-  readonly start: Millis | null;
-  /** Services that were taken over, and the nodes on which they started. */
-  readonly services: readonly { readonly service: string; readonly node: string }[];
-}
+/** The loss of a node. The four durations follow each other without gaps, and each is null while it is unknown. */
+export type FailoverStatus = Infer<typeof FailoverStatus>;
+export const FailoverStatus = object({
+  id: text('The same id as in the events and in `fences`'),
+  node: text('The node that was lost'),
+  at: time('Last heartbeat, or the loss itself if `notice` is null'),
+  asked: flag('An operator requested the fence'),
+  hostAnswered: optional(flag('The host still responded to ping')),
+  hostSilent: optional(flag('The host was pinged and did not respond')),
+  mute: optional(flag('The fence device was also unreachable for some time')),
+  foundOff: optional(flag('The power was off before any fence device received a command')),
+  confirmed: optional(flag('An operator, not a fence device, confirmed that the node was off')),
+  back: optional(time('When the node returned, if it rebooted before any fence succeeded')),
+  why: optional(text('Why the node was lost, if not only because of missing heartbeats')),
+  deaf: optional(flag('The node kept sending heartbeats but did not receive any')),
+  notice: nullable(duration('From the last heartbeat to the loss')),
+  delay: nullable(duration('From the loss to the first fence command; 0 after retries or without a device')),
+  fence: nullable(duration('From then to the proof that the node is off')),
+  start: nullable(duration('From the proof until the last service started')),
+  services: list(object({ service: text(), node: text() }), 'Recovered services and their new nodes'),
+});

@@ -1,68 +1,103 @@
-/** Commands of operators about guests, and their results. */
-import type { Step } from '#src/conditions/step.ts';
-import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
-import type { ResultCode } from './result-code.ts';
+/** Operator commands for guests, and their results. */
+import * as v from 'valibot';
+import type { Finding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
+import { ResultCode } from './result-code.ts';
+import {
+  described,
+  type Fields,
+  flag,
+  type Infer,
+  list,
+  names,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  schemaOf,
+  shortText,
+  text,
+} from './schema.ts';
+import { steps } from './status.ts';
 
-export interface GuestsResult {
-  /** Every node of cluster.xml. `problem`: why the node did not answer; empty when it did. */
-  readonly nodes: readonly {
-    readonly node: string;
-    readonly problem: string;
-    /** Faults of the host itself that endanger its guests. */
-    readonly findings: readonly Finding[];
-  }[];
-  /** Guests, sorted by name. */
-  readonly guests: readonly GuestReport[];
-}
+const finding = schemaOf<Finding>()(
+  object({
+    severity: oneOf(['error', 'warning']),
+    stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
+    text: text(),
+    fix: text(),
+  }),
+);
 
-export interface GuestAddCommand {
-  readonly name: string;
-  /** Failover domain of the guest. */
-  readonly domain?: string;
-  /** DRBD resources that hold the guest's disks. */
-  readonly drbd: readonly string[];
-  /** More attributes of the guest's `<vm>`. */
-  readonly attributes?: Readonly<Record<string, string>>;
-  /** Only tells what would be done. */
-  readonly dryRun: boolean;
-  /** Adds the guest even if something speaks against it on a node. */
-  readonly force?: boolean;
-  /** `digest` of the difference shown before: a cluster.xml with another digest is not put in force. */
-  readonly expect?: string;
-  /** Name of the operator, for the record. */
-  readonly who: string;
-}
+export const GuestReport = schemaOf<Report>()(
+  object({
+    name: text(),
+    uuid: text('Empty if no node knows the guest'),
+    service: nullable(text('Service in cluster.xml; null if Picket does not manage the guest')),
+    on: list(
+      object({ node: text(), state: oneOf(['running', 'paused', 'off', 'other']), autostart: flag() }),
+      'Nodes on which libvirt knows the guest',
+    ),
+    nodes: list(
+      object({
+        node: text(),
+        starts: flag('Nothing prevents a start on this node'),
+        migrates: flag('No known problem prevents a live migration to this node'),
+        findings: list(finding),
+      }),
+    ),
+    findings: list(finding, 'Findings that apply to every node'),
+  }),
+);
 
-export interface GuestAddResult {
-  readonly ok: boolean;
-  readonly code: ResultCode;
-  readonly message: string;
-  /** Problems with the guest or the push, one line each. */
-  readonly problems: readonly string[];
-  /** Findings of the nodes; null when they were not asked. */
-  readonly report: GuestReport | null;
-  /** The change of cluster.xml, without passwords; empty when there is none. */
-  readonly diff: readonly string[];
-  /** Digest of the new cluster.xml; empty without one. */
-  readonly digest: string;
-}
+export type GuestsResult = Infer<typeof GuestsResult>;
+export const GuestsResult = object({
+  nodes: list(
+    object({
+      node: text(),
+      problem: text('Why the node did not respond; empty if it did'),
+      findings: list(finding, 'Faults of the host that endanger its guests'),
+    }),
+    'Every node in cluster.xml',
+  ),
+  guests: list(GuestReport, 'Sorted by name'),
+});
 
-export interface GuestVerdict {
-  readonly allowed: boolean;
-  /** One line for the person who tried to start the guest. */
-  readonly message: string;
-  /** The commands that `message` proposes, as data. */
-  readonly steps?: readonly Step[];
-}
+export const guestName = text('Name of the guest in libvirt');
 
-export interface GuestControl {
-  /**
-   * Answers libvirt's hook when somebody other than this daemon starts a guest here. `coming`: the guest comes by a
-   * live migration. Must not ask this host's libvirt, which waits for the hook. Never rejects.
-   */
-  mayStart(name: string, coming: boolean): Promise<GuestVerdict>;
-  /** Asks every member about these guests; about all guests when `names` is empty. Never rejects. */
-  look(names: readonly string[]): Promise<GuestsResult>;
-  /** Never rejects. */
-  add(command: GuestAddCommand): Promise<GuestAddResult>;
-}
+// Valibot's record would also accept an array.
+const attributes = v.pipe(
+  v.custom<Record<string, string>>((value) => !Array.isArray(value)),
+  v.record(v.string(), v.pipe(v.string(), v.maxLength(1024))),
+);
+
+export type GuestAddCommand = Fields<typeof guestAddFields>;
+export const guestAddFields = {
+  name: guestName,
+  domain: optional(shortText('Failover domain')),
+  drbd: optional(names('DRBD resources that hold the disks'), []),
+  attributes: optional(
+    described(v.message(attributes, 'must be an object of texts'), 'Additional attributes of `<vm>`'),
+  ),
+  dryRun: optional(flag('Only report what would change'), false),
+  force: optional(flag('Add the guest even if a node cannot run it')),
+  expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
+  who: shortText('The person who adds it, for the record'),
+};
+
+export type GuestAddResult = Infer<typeof GuestAddResult>;
+export const GuestAddResult = object({
+  ok: flag('The guest was added, or would be without `dryRun`'),
+  code: ResultCode,
+  message: text(),
+  problems: list(text(), 'Problems with the guest or the push, one line each'),
+  report: nullable(described(GuestReport, 'Null if the nodes were not queried')),
+  diff: list(text(), 'The change to cluster.xml, without passwords'),
+  digest: text('Digest of the new cluster.xml; empty if there is none'),
+});
+
+export type GuestVerdict = Infer<typeof GuestVerdict>;
+export const GuestVerdict = object({
+  allowed: flag(),
+  message: text('One line for the user who tried to start the guest'),
+  steps: optional(steps),
+});

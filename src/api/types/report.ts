@@ -1,5 +1,6 @@
-/** How the part of one node travels to the node where `picket report` was typed: gathered once, then fetched in pieces. */
+/** How a node's part of `picket report` reaches the requesting node: it is collected once, then fetched in pieces. */
 import type { Millis } from '#src/host/ports.ts';
+import { type Infer, integer, object, text, union } from './schema.ts';
 
 /** Wall-clock ms. */
 export interface ReportSpan {
@@ -10,23 +11,16 @@ export interface ReportSpan {
 export type ReportRequest = ReportSpan | ReportPieceRequest;
 
 export interface ReportPieceRequest {
-  /** `part` of the answer to a ReportSpan. */
   readonly part: number;
-  /** From 0 on. */
   readonly piece: number;
 }
 
-export type ReportAnswer =
-  /** The part is ready to be fetched. */
-  | { readonly part: number; readonly pieces: number }
-  /** A piece, in base64. */
-  | { readonly data: string }
-  | { readonly problem: string };
+export type ReportAnswer = Infer<typeof ReportAnswer>;
+export const ReportAnswer = union(
+  object({ part: integer('Identifies the part in later requests'), pieces: integer('Number of pieces') }),
+  object({ data: text('One piece, in base64') }),
+  object({ problem: text('Why the node cannot deliver its part') }),
+);
 
-/** Gathers the part of this host: a file in gzip, or why there is none. Never rejects. */
+/** Collects this host's part as a gzip file. Never rejects. */
 export type GatherReport = (span: ReportSpan) => Promise<Uint8Array | { readonly problem: string }>;
-
-export interface ReportControl {
-  /** Asks that node, this one included. Never rejects. */
-  ask(node: string, request: ReportRequest): Promise<ReportAnswer>;
-}

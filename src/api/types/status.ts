@@ -1,84 +1,95 @@
-/** Document of `picket status`: the whole cluster as one node sees it. Served as JSON; fields are only ever added. */
-
+/** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
+import * as v from 'valibot';
 import type { Advice } from '#src/conditions/advise.ts';
-import type { Step } from '#src/conditions/step.ts';
-import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
+import type { Step as ProposedStep } from '#src/conditions/step.ts';
+import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
+import { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
+import {
+  described,
+  duration,
+  type Fields,
+  flag,
+  type Infer,
+  integer,
+  list,
+  nullable,
+  number,
+  object,
+  oneOf,
+  onlyTrue,
+  optional,
+  schemaOf,
+  text,
+  time,
+  union,
+} from './schema.ts';
 
-export interface StatusDocument {
-  readonly version: string;
-  readonly cluster: string;
-  readonly configVersion: number;
-  /** SHA-256 of the text of that version, in hex. */
-  readonly configDigest?: string;
-  /** Name and id of the node that answers. */
-  readonly node: string;
-  readonly nodeId: number;
-  /** Wall-clock ms of this answer. */
-  readonly at: Millis;
-  /** `joining`: no view yet; `member`; `leaving`. */
-  readonly state: 'joining' | 'member' | 'leaving';
-  readonly view: {
-    readonly epoch: number;
-    readonly members: readonly string[];
-    readonly coordinator: string;
-    /** `quorate`: this view may fence. `mayStart`: it may start services. `reason`: why not. */
-    readonly quorate: boolean;
-    readonly mayStart: boolean;
-    readonly reason: string;
-  } | null;
-  /** Without a view: when the last one ended, wall-clock ms. Absent where this daemon has had none. */
-  readonly viewEnded?: Millis;
-  readonly nodes: readonly NodeStatus[];
-  readonly services: readonly ServiceStatus[];
-  /** Last fences, newest first. */
-  readonly fences: readonly FenceStatus[];
-  /** The last loss of a node; absent when none is remembered. */
-  readonly lastFailover?: FailoverStatus | undefined;
-  /** Events of this run of the daemon have a higher sequence than that; those of earlier runs are kept as well. */
-  readonly eventsAfter?: number;
-  /** All waits and warnings as data. `waits`, `warnings` and `advice` are rendered from it. Absent from older daemons. */
-  readonly conditions?: readonly Condition[];
-  /** Everything Picket waits for right now. */
-  readonly waits: readonly Wait[];
-  /** Lockspaces that Picket keeps; absent where there are none, and while this node has not heard of them. */
-  readonly lockspaces?: readonly LockspaceStatus[];
-  /** The witness of cluster.xml; absent without one. */
-  readonly witness?: WitnessStatus;
-  /** An operator's lock: nothing is started. Absent without one. */
-  readonly locked?: Said;
-  /** Maintenance by an operator: all services are left alone. Absent without it. */
-  readonly maintenance?: Said;
-  /** Standing warnings (no fence method, ledger was corrupt, disk full, fence device failing ...). */
-  readonly warnings: readonly string[];
-  /** Resources that run on this node, but not well; `warnings` has them as text. Absent when all run well. */
-  readonly degraded?: readonly DegradedStatus[];
-  /** More about some of the warnings: their commands as data, and since when they stand; absent where there is nothing. */
-  readonly advice?: readonly AdvisedWarning[];
-  /** Heartbeats as measured by the node that answers. */
-  readonly timing?: TimingStatus;
-}
+const precondition = union(
+  object({ kind: oneOf(['node-is-off']), node: text() }),
+  object({ kind: oneOf(['service-is-stopped']), service: text(), nodes: list(text()) }),
+  object({ kind: oneOf(['repaired']), what: text() }),
+);
 
-export interface DegradedStatus {
-  readonly service: string;
-  readonly resource: string;
-  readonly why: string;
-  /** How far the resync of a DRBD device is, 0 to 100; null without one. */
-  readonly percent: number | null;
-}
+export const Step = schemaOf<ProposedStep>()(
+  object({
+    command: list(text(), 'Program and arguments'),
+    on: optional(text('Node on which to run the command; any member if absent')),
+    condition: optional(described(precondition, 'What an operator must verify first')),
+  }),
+);
 
-export interface AdvisedWarning {
-  /** The same text as in `warnings`. */
-  readonly warning: string;
-  readonly steps: readonly Step[];
-  /** The node that it is about: one that can't be understood, or that a faulty device would have to fence. */
-  readonly node?: string;
-  /** Why the fence device does not work; absent where the warning is not about one. A wait may tell the same. */
-  readonly deviceFault?: string;
-  /** Since when it is so, wall-clock ms; absent where that is not known. */
-  readonly since?: Millis;
-}
+export const steps = list(Step, 'The commands that the text proposes');
+
+export const Condition = schemaOf<ReportedCondition>()(
+  object({
+    code: text('A stable identifier, such as `fence.device-failed`; later versions may add codes'),
+    kind: oneOf(['warning', 'wait']),
+    severity: oneOf(['error', 'warning', 'info']),
+    area: oneOf(AREAS),
+    text: text('The entry in `warnings`, or `what` of the entry in `waits`'),
+    summary: optional(text('The text without its remedy')),
+    steps,
+    action: optional(described(Step, 'The command to run first, if it is not in `steps`')),
+    ends: optional(
+      list(object({ text: text(), steps, manual: optional(onlyTrue()) }), 'The ways in which a wait ends'),
+    ),
+    reportedBy: optional(text('The member that published the warning, if not the queried node')),
+    node: optional(text()),
+    nodes: optional(list(text(), 'Other nodes that are involved or waited for')),
+    alive: optional(list(text(), 'Those of `nodes` that are outside the view but still send heartbeats')),
+    service: optional(text()),
+    resource: optional(text()),
+    link: optional(text()),
+    device: optional(text('Label of a fence device')),
+    cause: optional(text('The underlying error or reason')),
+    since: optional(time()),
+    until: optional(nullable(time('When a wait ends automatically'))),
+    retries: optional(flag('A failed operation is retried at `until`, and may fail again')),
+  }),
+);
+
+const directive = { who: text('Name of the operator; empty if unknown'), since: time() };
+
+/** An operator's directive that is in effect. */
+export type Said = Infer<typeof Said>;
+export const Said = object(directive);
+
+export type DegradedStatus = Infer<typeof DegradedStatus>;
+export const DegradedStatus = object({
+  service: text(),
+  resource: text(),
+  why: text(),
+  percent: nullable(number('Progress of a DRBD resync, 0 to 100')),
+});
+
+export type AdvisedWarning = Infer<typeof AdvisedWarning>;
+export const AdvisedWarning = object({
+  warning: text('The same text as in `warnings`'),
+  steps,
+  node: optional(text('The node that cannot be authenticated, or that a faulty device would fence')),
+  deviceFault: optional(text('Why the fence device does not work; a wait may report the same')),
+  since: optional(time()),
+});
 
 /** A standing warning as the parts of a node give it. */
 export interface Warning extends Advice, Omit<AdvisedWarning, 'warning' | 'steps'> {
@@ -86,265 +97,253 @@ export interface Warning extends Advice, Omit<AdvisedWarning, 'warning' | 'steps
   readonly subject?: string;
 }
 
-/** An operator's directive in effect. */
-export interface Said {
-  /** Name of the operator; empty when not known. */
-  readonly who: string;
-  /** Wall-clock ms. */
-  readonly since: Millis;
-}
+export type Percentiles = Infer<typeof Percentiles>;
+export const Percentiles = object({ count: integer(), p50: duration(), p99: duration(), max: duration() });
 
-export interface TimingStatus {
-  /** Configured times, ms. */
-  readonly keepalive: Millis;
-  readonly warntime: Millis;
-  readonly deadtime: Millis;
-  /** Longest time that this daemon stood still, ms. */
-  readonly longestPause: Millis;
-  /** Datagrams that the kernel did not send. */
-  readonly failedSends: number;
-  readonly links: readonly {
-    readonly node: string;
-    readonly link: string;
-    readonly roundTrip: Percentiles;
-    /** How much later than a keepalive after the previous one heartbeats came. */
-    readonly late: Percentiles;
-  }[];
-  /** Times that would fit the measurements; null before there are enough of them. */
-  readonly proposal: { readonly warntime: Millis; readonly deadtime: Millis } | null;
-}
+export type TimingStatus = Infer<typeof TimingStatus>;
+export const TimingStatus = object({
+  keepalive: duration(),
+  warntime: duration(),
+  deadtime: duration(),
+  longestPause: duration('Longest stall of this daemon'),
+  failedSends: integer('Datagrams that the kernel did not send'),
+  links: list(
+    object({
+      node: text(),
+      link: text(),
+      roundTrip: Percentiles,
+      late: described(Percentiles, 'How much the interval between heartbeats exceeded the keepalive'),
+    }),
+  ),
+  proposal: nullable(
+    object({ warntime: duration(), deadtime: duration() }, 'Values that fit the measurements'),
+  ),
+});
 
-/** Times in ms. */
-export interface Percentiles {
-  readonly count: number;
-  readonly p50: Millis;
-  readonly p99: Millis;
-  readonly max: Millis;
-}
-
-export interface NodeStatus {
-  readonly id: number;
-  readonly name: string;
-  readonly local: boolean;
-  /** Standing in the ledger: member, left, lost, held, fenced, never. */
-  readonly standing: string;
-  /** State by this node's failure detector. `self` for the local node. */
-  readonly peer: 'self' | 'unknown' | 'up' | 'late' | 'dead' | 'left';
-  /** Picket version as last reported; absent for 0.1.0, which does not report it, and for a node that was not heard. */
-  readonly version?: string;
-  readonly since: Millis;
-  readonly why: string;
-  /** Commands that `why` proposes, as data; absent where there are none. */
-  readonly steps?: readonly Step[];
-  /** Health checks; absent without `<health>` and `<unfence>` in cluster.xml, and for a node that is no member. */
-  readonly health?: readonly NodeHealth[];
-  /** Watchdog of the node; absent without one in cluster.xml, and while the node has not reported it. */
-  readonly watchdog?: WatchdogStatus;
-  /** Standby: the node takes no services, and gives its own away. Absent without it. */
-  readonly standby?: Said;
-  /** Reboot by an operator: the node is in standby until it is done, or the reboot failed. Absent without one. */
-  readonly reboot?: RebootStatus;
-  /** Whether the node could be fenced now. */
-  readonly fencing?: NodeFencing;
-  readonly links: readonly {
-    readonly name: string;
-    readonly address: string;
-    readonly up: boolean;
-    /** ms since the last heartbeat on this link; null when none was heard. */
-    readonly silentFor: Millis | null;
-    /** Why the link is not up: "hears us, we don't hear it" ... */
-    readonly reason: string;
-  }[];
-}
-
-/** A reboot by `picket reboot`, or a reset that alone mends the host, until the node is back in a new boot, or `picket online`. */
-export interface RebootStatus extends Said {
-  /** Why the node was not rebooted; null while the reboot is in progress. */
-  readonly failed: string | null;
-  /** Why only a reset mends the host; absent for a reboot. */
-  readonly reset?: string;
-}
-
-export interface ServiceStatus {
-  readonly id: string;
-  /** rgmanager's names; `unknown` from a node that has no view of the cluster. */
-  readonly state: string;
-  /** With `unknown`: state and owner in this node's own ledger, and the time of its last change (wall-clock ms). */
-  readonly lastKnown?: { readonly state: string; readonly owner: string | null; readonly at: Millis };
-  readonly owner: string | null;
-  readonly lastOwner: string | null;
-  readonly frozen: boolean;
-  /** Who froze it and when; absent unless it is frozen, and where that is not known. */
-  readonly frozenBy?: Said;
-  /** Who disabled it and when; absent unless it is disabled, and where that is not known. */
-  readonly disabledBy?: Said;
-  /** The only node for the service: an instance of a service with instances="all". Absent otherwise. */
-  readonly only?: string;
-  /** Independent resources that are down while the service runs; absent when all run. */
-  readonly partial?: readonly ServicePartStatus[];
-  /** Live migration in progress; absent without one. */
-  readonly migration?: MigrationStatus;
-  /** Recent failed migrations: the last failure for each target node; absent without any. */
-  readonly notTo?: readonly { readonly node: string; readonly at: Millis; readonly why: string }[];
-  readonly restarts: number;
-  /** The service starts and does not stay up; absent once it has run for a minute. */
-  readonly unsteady?: {
-    readonly node: string;
-    /** Times of the first and the last failure of the series, wall-clock ms. */
-    readonly since: Millis;
-    readonly last: Millis;
-    readonly count: number;
-    /** The last reason. */
-    readonly why: string;
-  };
-  readonly since: Millis;
-  readonly why: string;
-  /** Commands that `why` proposes, as data; absent where there are none. */
-  readonly steps?: readonly Step[];
-}
-
-export interface MigrationProgressStatus {
-  /** 0 to 100; null while unknown. */
-  readonly percent: number | null;
-  /** Remaining data and speed, as text; empty while unknown. */
-  readonly words: string;
-}
-
-/** A live migration, as the owner reports it. */
-export interface MigrationStatus extends MigrationProgressStatus {
-  readonly to: string;
-  readonly by: 'operator' | 'picket';
-  /** Wall-clock ms. */
-  readonly since: Millis;
-}
+/** A reboot or a required reset. It lasts until the node is back in a new boot, or until `picket online`. */
+export type RebootStatus = Infer<typeof RebootStatus>;
+export const RebootStatus = object({
+  ...directive,
+  failed: nullable(text('Why the node was not rebooted; null while the reboot is in progress')),
+  reset: optional(text('Why the host requires a reset; absent for a reboot')),
+});
 
 /** A `<health>` entry of cluster.xml on one node. */
-export interface NodeHealth {
-  readonly name: string;
-  /** `unknown`: not checked since the node booted. */
-  readonly state: 'ok' | 'failing' | 'unknown';
-  /** Wall-clock ms; null while the state is unknown. */
-  readonly since: Millis | null;
-  readonly why: string;
-}
+export type NodeHealth = Infer<typeof NodeHealth>;
+export const NodeHealth = object({
+  name: text(),
+  state: oneOf(['ok', 'failing', 'unknown'], '`unknown`: not checked since the node booted'),
+  since: nullable(time()),
+  why: text(),
+});
 
-/** An independent resource that is down, with all resources inside it. */
-export interface ServicePartStatus {
-  readonly resource: string;
-  /** `stopped`: until `picket convalesce`. `retried`: did not start, is tried again. `may-run`: its stop failed. */
-  readonly state: 'stopped' | 'retried' | 'may-run';
-  readonly why: string;
-}
+export type NodeStatus = Infer<typeof NodeStatus>;
+export const NodeStatus = object({
+  id: integer(),
+  name: text(),
+  local: flag(),
+  standing: text('State in the ledger: member, left, lost, held, fenced or never'),
+  peer: oneOf(['self', 'unknown', 'up', 'late', 'dead', 'left'], 'State in the local failure detector'),
+  version: optional(text('Last reported Picket version; 0.1.0 does not report it')),
+  since: time(),
+  why: text(),
+  steps: optional(steps),
+  health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
+  watchdog: optional(WatchdogStatus),
+  standby: optional(described(Said, 'The node accepts no services and moves its own away')),
+  reboot: optional(RebootStatus),
+  fencing: optional(described(NodeFencing, 'Whether the node could be fenced now')),
+  links: list(
+    object({
+      name: text(),
+      address: text(),
+      up: flag(),
+      silentFor: nullable(duration('Age of the last heartbeat on this link')),
+      reason: text('Why the link is not up'),
+    }),
+  ),
+});
 
-/** Where a service could run and why, as the coordinator sees it. */
-export interface Explanation {
-  readonly service: string;
-  readonly state: string;
-  readonly owner: string | null;
-  readonly why: string;
-  /** The commands that `why` proposes, as data; absent where there are none. */
-  readonly steps?: readonly Step[];
-  /** Why the service is not started, or not stopped yet; null when it waits for nothing. */
-  readonly waits: string | null;
-  /** Rules of cluster.xml about where the service may run, one line each. */
-  readonly rules: readonly string[];
-  /** Nodes, the best first; those that can't take the service last. */
-  readonly nodes: readonly {
-    readonly node: string;
-    readonly eligible: boolean;
-    readonly owner: boolean;
-    /** Reasons for and against the node; why not, when it is not eligible. */
-    readonly reasons: readonly string[];
-  }[];
-}
+const progress = {
+  percent: nullable(number('0 to 100; null while unknown')),
+  words: text('Remaining data and speed; empty while unknown'),
+};
+export type MigrationProgressStatus = Fields<typeof progress>;
 
-/** The program on a third host that gives its votes to one side. */
-export interface WitnessStatus {
-  readonly address: string;
-  readonly port: number;
-  readonly votes: number;
-  /** The witness has answered this node within a deadtime. */
-  readonly reachable: boolean;
-  /** ms since the last answer of the witness; null when it never answered. */
-  readonly silentFor: Millis | null;
-  /** Nodes of the view that has the vote of the witness, as it said last; empty when none has it. */
-  readonly holders: readonly string[];
-  /** `ours`: this node may count the vote of the witness now. `since`: from when on (wall-clock ms). */
-  readonly ours: boolean;
-  readonly since: Millis | null;
-  /** Why the vote was asked for and is not ours. */
-  readonly why: string;
-}
+/** A live migration, as the owner reports it. */
+export type MigrationStatus = Infer<typeof MigrationStatus>;
+export const MigrationStatus = object({
+  to: text(),
+  by: oneOf(['operator', 'picket']),
+  since: time(),
+  ...progress,
+});
 
-/** What the lock manager (DLM) keeps for one file system or volume group that several nodes use. */
-export interface LockspaceStatus {
-  readonly name: string;
-  /** `blocked`: whoever needs a lock in it waits, and so does whoever mounts or unmounts. */
-  readonly state: 'running' | 'blocked';
-  /** Nodes that have it, or wait to join it. */
-  readonly nodes: readonly string[];
-  /** Nodes that may still have it, and have to be proven off or to answer before it goes on. */
-  readonly waitsFor: readonly string[];
-  /** Wall-clock ms. */
-  readonly since: Millis;
-  /** Why it is blocked; empty while it runs. */
-  readonly why: string;
-}
+/** An independent resource that is down, including all resources nested in it. */
+export type ServicePartStatus = Infer<typeof ServicePartStatus>;
+export const ServicePartStatus = object({
+  resource: text(),
+  state: oneOf(
+    ['stopped', 'retried', 'may-run'],
+    '`stopped`: until `picket convalesce`. `retried`: the start is retried. `may-run`: the stop failed.',
+  ),
+  why: text(),
+});
 
-/** Something Picket waits for: what, since when, and what ends the wait. */
-export interface Wait {
-  readonly what: string;
-  /** The service that waits; absent where it is not one alone. */
-  readonly service?: string;
-  readonly since: Millis;
-  /** Wall-clock ms when it ends by itself; null if it does not. */
-  readonly until: Millis | null;
-  /** At `until` something that has failed is tried again, which may fail as well. */
-  readonly retries?: true;
-  /** Event that ends the wait, with the command where there is one. */
-  readonly ends: string;
-  /** The commands that `ends` names, as data; absent where there are none. */
-  readonly steps?: readonly Step[];
-}
+export type ServiceStatus = Infer<typeof ServiceStatus>;
+export const ServiceStatus = object({
+  id: text(),
+  state: text("rgmanager's state names, or `unknown` on a node without a view"),
+  lastKnown: optional(
+    object({ state: text(), owner: nullable(text()), at: time() }, "With `unknown`: this node's last record"),
+  ),
+  owner: nullable(text()),
+  lastOwner: nullable(text()),
+  frozen: flag(),
+  frozenBy: optional(Said),
+  disabledBy: optional(Said),
+  only: optional(text('The node of this instance, for a service with instances="all"')),
+  partial: optional(list(ServicePartStatus, 'Independent resources that are down while the service runs')),
+  migration: optional(MigrationStatus),
+  notTo: optional(
+    list(object({ node: text(), at: time(), why: text() }), 'Recent failed migrations by target'),
+  ),
+  restarts: integer(),
+  unsteady: optional(
+    object(
+      {
+        node: text(),
+        since: time('First failure'),
+        last: time('Last failure'),
+        count: integer(),
+        why: text(),
+      },
+      'The service is flapping; absent once it has run for a minute',
+    ),
+  ),
+  since: time(),
+  why: text(),
+  steps: optional(steps),
+});
+
+export type WitnessStatus = Infer<typeof WitnessStatus>;
+export const WitnessStatus = object({
+  address: text(),
+  port: integer(),
+  votes: integer(),
+  reachable: flag('The witness responded to this node within the deadtime'),
+  silentFor: nullable(duration('Age of the last response')),
+  holders: list(text(), 'Members of the view that holds the vote, as last reported'),
+  ours: flag('This node may count the vote now'),
+  since: nullable(time('Since when this node may count the vote')),
+  why: text('Why the vote was requested but not granted'),
+});
+
+/** The state that the lock manager (DLM) keeps for a shared file system or volume group. */
+export type LockspaceStatus = Infer<typeof LockspaceStatus>;
+export const LockspaceStatus = object({
+  name: text(),
+  state: oneOf(['running', 'blocked'], '`blocked`: lock requests, mounts and unmounts wait'),
+  nodes: list(text(), 'Nodes that have joined or are waiting to join'),
+  waitsFor: list(text(), 'Nodes that must respond or be confirmed off before the lockspace resumes'),
+  since: time(),
+  why: text('Why the lockspace is blocked; otherwise empty'),
+});
+
+/** Something that Picket is waiting for. */
+export type Wait = Infer<typeof Wait>;
+export const Wait = object({
+  what: text(),
+  service: optional(text('The waiting service, if there is exactly one')),
+  since: time(),
+  until: nullable(time('When the wait ends automatically')),
+  retries: optional(onlyTrue('A failed action is retried at `until`, and may fail again')),
+  ends: text('The event or command that ends the wait'),
+  steps: optional(steps),
+});
 
 /** The end of a wait, from one source for text and data. */
 export function endsWhen({ text, steps }: Advice): Pick<Wait, 'ends' | 'steps'> {
   return { ends: text, ...(steps.length > 0 && { steps }) };
 }
 
-/** Events: stable names and fields. */
-export interface ClusterEvent {
-  /** Grows, by one while the daemon runs; unique on this node. */
-  readonly sequence: number;
-  /** Wall-clock ms. */
-  readonly at: Millis;
-  /** peer.up peer.late peer.dead view.active node.lost node.fenced fence.started fence.failed service.starting ... */
-  readonly name: string;
-  readonly node?: string;
-  readonly service?: string;
-  /** Id shared by all events that follow from one loss. */
-  readonly failover?: string;
-  /** One line for people. */
-  readonly message: string;
-  /** More fields, by event. */
-  readonly data?: Readonly<Record<string, unknown>>;
-  /** ms by which the host's clock was set since the event before; absent when it was not. */
-  readonly clockStep?: Millis;
-}
+export type StatusDocument = Infer<typeof StatusDocument>;
+export const StatusDocument = object({
+  version: text(),
+  cluster: text(),
+  configVersion: integer(),
+  configDigest: optional(text('SHA-256 of that version of cluster.xml')),
+  node: text('The queried node'),
+  nodeId: integer(),
+  at: time('When this document was created'),
+  state: oneOf(['joining', 'member', 'leaving']),
+  view: nullable(
+    object({
+      epoch: integer(),
+      members: list(text()),
+      coordinator: text(),
+      quorate: flag('This view may fence'),
+      mayStart: flag('This view may start services'),
+      reason: text('Why it may not'),
+    }),
+  ),
+  viewEnded: optional(time('Without a view: when the last one ended')),
+  nodes: list(NodeStatus),
+  services: list(ServiceStatus),
+  fences: list(FenceStatus, 'Recent fences, newest first'),
+  lastFailover: v.optional(FailoverStatus),
+  eventsAfter: optional(integer('Events since this daemon started have a higher sequence number')),
+  conditions: optional(list(Condition, 'All waits and warnings as data; absent from older daemons')),
+  waits: list(Wait),
+  lockspaces: optional(list(LockspaceStatus)),
+  witness: optional(WitnessStatus),
+  locked: optional(described(Said, 'The cluster is locked: no service is started')),
+  maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),
+  warnings: list(text()),
+  degraded: optional(list(DegradedStatus, 'Degraded resources on this node, also listed in `warnings`')),
+  advice: optional(list(AdvisedWarning, 'Details of some of the warnings')),
+  timing: optional(described(TimingStatus, 'Heartbeat timing as measured by the queried node')),
+});
 
-/** `picket why`: how a service or node is, the causes, and what to type now. From records that every node has. */
-export interface Why {
-  readonly about: 'service' | 'node';
-  /** `service:web`, `node2`. */
-  readonly name: string;
-  /** Its state in words that follow the name: "runs on node1", "is down", "is lost". */
-  readonly is: string;
-  /** Wall-clock ms; null when not known. */
-  readonly since: Millis | null;
-  /** Causes, the first one first; each a part of a sentence. */
-  readonly because: readonly string[];
-  /** What a person can do now, best first; empty when nothing is needed. */
-  readonly next: readonly { readonly text: string; readonly steps: readonly Step[] }[];
-  /** What was known and done before, oldest first; `at` in wall-clock ms. */
-  readonly known: readonly { readonly at: Millis; readonly text: string }[];
-}
+/** Where a service could run and why, as the coordinator sees it. */
+export type Explanation = Infer<typeof Explanation>;
+export const Explanation = object({
+  service: text(),
+  state: text(),
+  owner: nullable(text()),
+  why: text(),
+  steps: optional(steps),
+  waits: nullable(text('Why the service has not started or stopped yet')),
+  rules: list(text(), 'Placement rules from cluster.xml, one line each'),
+  nodes: list(
+    object({ node: text(), eligible: flag(), owner: flag(), reasons: list(text()) }),
+    'The best node comes first, and ineligible nodes come last',
+  ),
+});
+
+export type ClusterEvent = Infer<typeof ClusterEvent>;
+export const ClusterEvent = object({
+  sequence: integer('Unique on this node; increases by one while the daemon runs'),
+  at: time(),
+  name: text('A stable name, such as `node.fenced`'),
+  node: optional(text()),
+  service: optional(text()),
+  failover: optional(text('An id shared by all events that follow from the loss of one node')),
+  message: text(),
+  data: optional(
+    described<Readonly<Record<string, unknown>>>(v.record(v.string(), v.unknown()), 'Depends on `name`'),
+  ),
+  clockStep: optional(duration("How far the host's clock was set since the previous event")),
+});
+
+/** The answer of `picket why`. It is built from records that every node has. */
+export type Why = Infer<typeof Why>;
+export const Why = object({
+  about: oneOf(['service', 'node']),
+  name: text(),
+  is: text('The state, as a phrase that follows the name: "runs on node1"'),
+  since: nullable(time()),
+  because: list(text(), 'The causes, starting with the first'),
+  next: list(object({ text: text(), steps }), 'Remedies, best first; empty if none is needed'),
+  known: list(object({ at: time(), text: text() }), 'Earlier observations and actions, oldest first'),
+});

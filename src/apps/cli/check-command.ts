@@ -1,6 +1,6 @@
 /** `picket check`: all problems of a cluster.xml at once, with what the host lacks; for its own file also the key's. */
 import { agents } from '#src/agents/registry.ts';
-import type { ConfigClient } from '#src/api/config-client.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -56,13 +56,13 @@ export async function checkFile(files: Files, file?: string): Promise<CheckedFil
 export async function checkCommand(
   file: string | undefined,
   { json }: { readonly json?: boolean },
-  client?: ConfigClient,
+  client?: ControlClient,
 ): Promise<number> {
   const files = createFiles();
   const { path, text, read, config, problems, key, node } = await checkFile(files, file);
   const ok = config !== undefined && key === undefined;
   const askOthers = async (): Promise<readonly ConfigNodeCheck[]> =>
-    client === undefined || read === undefined ? [] : (await client.configCheck(text, path)).nodes;
+    client === undefined || read === undefined ? [] : (await client.config.check(text, path)).nodes;
   if (json === true) {
     const nodes = await askOthers();
     const found = { ok: ok && !nodes.some(hasErrors), file: path, problems, key: key ?? null };

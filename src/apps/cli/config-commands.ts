@@ -78,7 +78,7 @@ export function declareConfig(
 
 /** Prints the text to standard output, and what is known about it to standard error, so that a pipe gets a file. */
 async function show(client: ControlClient, version: string | undefined, { json }: Options): Promise<number> {
-  const document = await client.config(version === undefined ? undefined : versionOf(version));
+  const document = await client.config.show(version === undefined ? undefined : versionOf(version));
   if (json === true) {
     print(JSON.stringify(document));
     return 0;
@@ -106,7 +106,7 @@ function headLines(document: ConfigDocument, now: number): readonly string[] {
 }
 
 async function diff(client: ControlClient, file: string, { json }: Options): Promise<number> {
-  const found = await client.configDiff(await readConfig(createFiles(), file), file);
+  const found = await client.config.diff(await readConfig(createFiles(), file), file);
   if (json === true) print(JSON.stringify(found));
   else {
     for (const problem of found.problems) printError(oneLine(problem));
@@ -117,16 +117,16 @@ async function diff(client: ControlClient, file: string, { json }: Options): Pro
 
 async function push(client: ControlClient, file: string, options: Options): Promise<number> {
   const text = await readConfig(createFiles(), file);
-  return changeConfig(client, options, (person) => client.configPush({ text, name: file, ...person }));
+  return changeConfig(client, options, (person) => client.config.push({ text, name: file, ...person }));
 }
 
 async function restore(client: ControlClient, wanted: string | undefined, options: Options): Promise<number> {
   if ((wanted === undefined) !== (options.file === true))
     throw new CliError("give either a version, to put it in force again, or --file, for this node's file", 2);
   if (wanted === undefined)
-    return changeConfig(client, options, (person) => client.configRestore({ file: true, ...person }));
+    return changeConfig(client, options, (person) => client.config.restore({ file: true, ...person }));
   const version = versionOf(wanted);
-  return changeConfig(client, options, (person) => client.configRestore({ version, ...person }));
+  return changeConfig(client, options, (person) => client.config.restore({ version, ...person }));
 }
 
 /** Changes the configuration with progress lines, and prints the result. */
@@ -156,7 +156,7 @@ export async function changeConfig(
 }
 
 async function history(client: ControlClient, { json }: Options): Promise<number> {
-  const versions = await client.configHistory();
+  const versions = await client.config.history();
   if (json === true) print(JSON.stringify({ versions }));
   else for (const line of historyLines(versions, width())) print(line);
   return 0;

@@ -33,8 +33,8 @@ async function useData(
 ): Promise<number> {
   const node = requireNode(await client.status(), wanted);
   const decision = { resource, node, who: user() };
-  const { code, message } = await client.drbdUseData({ ...decision, dryRun: true });
+  const { code, message } = await client.drbd.useData({ ...decision, dryRun: true });
   if (code !== 'SUCCESS') throw new CliError(message);
   await askForName(node, options, useDataWarning(message));
-  return report(await client.drbdUseData(decision), resource, 'use-data', options.json === true);
+  return report(await client.drbd.useData(decision), resource, 'use-data', options.json === true);
 }

@@ -63,13 +63,13 @@ function patienceOf(args: readonly string[]): number {
 async function ask(
   client: ControlClient,
   call: DrbdFencePeerCommand,
-): ReturnType<ControlClient['drbdFencePeer']> {
+): ReturnType<ControlClient['drbd']['fencePeer']> {
   const end = clock.now() + call.patience;
   let awaySince: number | undefined;
   for (;;) {
     const asked = clock.now();
     try {
-      return await client.drbdFencePeer({ ...call, patience: Math.max(1_000, end - asked) });
+      return await client.drbd.fencePeer({ ...call, patience: Math.max(1_000, end - asked) });
     } catch (error) {
       const now = clock.now();
       if (awaySince === undefined || now - asked > AWAY_FOR) awaySince = now;

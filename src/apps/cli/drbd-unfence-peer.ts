@@ -13,7 +13,7 @@ const call = drbdCall(process.env);
 const [handler = 'unfence-peer'] = process.argv.slice(2);
 try {
   if (call !== undefined)
-    await createControlClient(socketPath()).drbdSynced({ resource: call.resource, handler });
+    await createControlClient(socketPath()).drbd.synced({ resource: call.resource, handler });
 } catch (error) {
   printError(
     `picket-drbd-unfence-peer: picketd was not told that ${call?.resource} is synced: ${explain(error)}`,

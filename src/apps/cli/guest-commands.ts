@@ -78,7 +78,7 @@ export function declareGuest(program: Command, end: End): void {
 
 /** Exit code 3 when no daemon answers: the hook may ask again. */
 async function mayStart(client: ControlClient, name: string, coming: boolean): Promise<number> {
-  const { allowed, message } = await client.guestMayStart(name, coming).catch((error: unknown) => {
+  const { allowed, message } = await client.guests.mayStart(name, coming).catch((error: unknown) => {
     const isAway = error instanceof ControlError && (error.kind === 'no-daemon' || error.kind === 'gone');
     throw isAway ? new CliError(error.message, 3) : error;
   });
@@ -87,7 +87,7 @@ async function mayStart(client: ControlClient, name: string, coming: boolean): P
 }
 
 async function list(client: ControlClient, { json }: { readonly json?: boolean }): Promise<number> {
-  const found = await client.guests([]);
+  const found = await client.guests.look([]);
   if (json === true) print(JSON.stringify(found));
   else {
     for (const { node, problem } of found.nodes)
@@ -103,7 +103,7 @@ async function doctor(
   names: readonly string[],
   { json }: { readonly json?: boolean },
 ): Promise<number> {
-  const found = await client.guests(names);
+  const found = await client.guests.look(names);
   const { guests } = found;
   const isWell =
     found.nodes.every(({ problem }) => problem === '') &&
@@ -126,11 +126,11 @@ export async function guestAddCommand(
   const who = `${user()} on ${node}`;
   const attributes = Object.fromEntries((options.set ?? []).map(pair));
   const wanted = { name, drbd: diskDrbd, attributes, force, who, ...(domain !== undefined && { domain }) };
-  const plan = await client.guestAdd({ ...wanted, dryRun: true });
+  const plan = await client.guests.add({ ...wanted, dryRun: true });
   // Reasons against the guest are printed once, below.
   if (json !== true && plan.ok) show(plan);
   const goesOn = plan.ok && !dryRun && (await confirmed(yes));
-  const result = goesOn ? await client.guestAdd({ ...wanted, dryRun: false, expect: plan.digest }) : plan;
+  const result = goesOn ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest }) : plan;
   if (json === true) {
     print(JSON.stringify(result));
     return result.ok ? 0 : 1;

@@ -53,17 +53,17 @@ export function findService(
  * service that could not be stopped has not followed a change.
  */
 export async function fileInForce(
-  client: Pick<ControlClient, 'config' | 'configHistory'>,
+  client: Pick<ControlClient, 'config'>,
   files: Files,
   wanted: string,
 ): Promise<string> {
-  const { stored, changing, version } = await client.config();
+  const { stored, changing, version } = await client.config.show();
   if (stored === undefined)
     throw new CliError('this picketd does not say where it keeps cluster.xml: name a file');
   const id = idOf(wanted);
   if (!changing.includes(id)) return stored;
-  const before = (await client.configHistory()).find((one) => one.version < version);
-  const earlier = before && (await client.config(before.version)).stored;
+  const before = (await client.config.history()).find((one) => one.version < version);
+  const earlier = before && (await client.config.show(before.version)).stored;
   if (earlier === undefined) return stored;
   const { services } = await readTestFile(files, earlier);
   return services.some((service) => service.id === id) ? earlier : stored;

@@ -5,8 +5,8 @@
  */
 import { Worker } from 'node:worker_threads';
 import type { MetricsAddress } from '#src/api/metrics/metrics-server.ts';
+import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote } from '#src/api/remote-control.ts';
-import type { ReadControl } from '#src/api/route.ts';
 import { programFile } from '#src/host/installation.ts';
 import { type Clock, HostError, type Log, pause } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';

@@ -3,8 +3,8 @@
  * may also let a browser do so. A token is told to nobody else, and stands in no file.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { onlyFields, readBody, textField } from '#src/api/body.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
+import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import type { Link } from '#src/api/web-links.ts';
 import { HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { Access } from './access.ts';

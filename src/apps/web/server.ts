@@ -4,10 +4,10 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { onlyFields, readBody, textField } from '#src/api/body.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { limitClients } from '#src/api/places.ts';
 import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
+import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
 import type { AboutView, EventView, ExamView, SessionView, WhatIfView } from '#src/views/web/model.ts';

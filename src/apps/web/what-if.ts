@@ -37,7 +37,7 @@ export function createWhatIf(options: WhatIfOptions): () => Promise<WhatIfView> 
 
 async function play({ client, commands, program, socket, path }: WhatIfOptions): Promise<WhatIfView> {
   // Passwords come masked, which no file may have. A play has no use for them: any other word does.
-  const text = (await client.config()).text.replaceAll(MASK, 'hidden');
+  const text = (await client.config.show()).text.replaceAll(MASK, 'hidden');
   const outcome = await commands.run({
     file: program,
     args: ['--socket', socket, 'simulate', '/dev/stdin', '--all', '--json'],

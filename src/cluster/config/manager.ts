@@ -3,14 +3,12 @@
  * node is one, and the answers for operators. The node itself only passes on events.
  */
 
+import type { HandlersOf } from '#src/api/operations.ts';
 import type {
   ConfigCheck,
-  ConfigDiff,
   ConfigDocument,
   ConfigPushCommand,
   ConfigPushResult,
-  ConfigRestoreCommand,
-  ConfigVersion,
 } from '#src/api/types/commands.ts';
 import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -55,7 +53,7 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
   readonly use: LocalConfigDeps['use'];
 }
 
-export interface ConfigManager {
+export interface ConfigManager extends HandlersOf<'config'> {
   readonly localConfig: LocalConfig;
   /** The configuration in use, plus stand-ins for services that are being removed. */
   readonly managed: ClusterConfig;
@@ -75,15 +73,8 @@ export interface ConfigManager {
   earlier(digest: string, service: string): Promise<ServiceConfig | undefined>;
   /** Answers a question of another member. Never rejects. */
   answer(from: Member, request: Extract<Request, { type: 'configure' }>): Promise<object>;
-  push(command: ConfigPushCommand): Promise<ConfigPushResult>;
-  /** Like `push`, and reports what the members' hosts lack for new resources. */
-  pushAndLook(command: ConfigPushCommand): Promise<ConfigPushResult>;
-  restore(command: ConfigRestoreCommand): Promise<ConfigPushResult>;
-  show(version: number | undefined): Promise<ConfigDocument | undefined>;
-  history(): Promise<readonly ConfigVersion[]>;
-  diff(text: string, name: string): Promise<ConfigDiff>;
-  /** See ClusterControl.configCheck. */
-  check(text: string, name: string): Promise<ConfigCheck>;
+  /** Like `push`, but does not report what the members' hosts lack for new resources. */
+  apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
   readonly digest: string;
   /** Path of cluster.xml on this node. */
   readonly path: string;
@@ -317,7 +308,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
           return {};
       }
     },
-    push,
+    apply: push,
     restore: (command) =>
       restoreVersion(
         {
@@ -354,7 +345,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       return diffConfig({ inUse: current, running: config, next, ledger: agreement.ledger, agents });
     },
     check: (text, name) => checkOthers({ text, name }),
-    async pushAndLook(command) {
+    async push(command) {
       // The coordinator checks the hosts, also for members that forward a push.
       const { checkHost } = deps.node;
       if (configCoordinator === undefined || checkHost === undefined) return push(command);

@@ -6,12 +6,8 @@
  * one claim. A wrong "it is off" would let two nodes write: what can't be proven stays frozen, visible in status.
  */
 
-import type {
-  CommandResult,
-  DrbdControl,
-  DrbdPeerHints,
-  DrbdUseDataCommand,
-} from '#src/api/types/commands.ts';
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { CommandResult, DrbdPeerHints, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { Wait, Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -73,7 +69,7 @@ export interface DrbdControllerDeps
   readonly runFolder: string;
 }
 
-export interface DrbdController extends DrbdControl, StartGuard {
+export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   /** Takes up the calls that an earlier daemon, or handlers without a daemon, left. */
   start(): Promise<void>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;

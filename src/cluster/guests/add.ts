@@ -12,7 +12,7 @@ import { checksum } from '#src/wire/checksum.ts';
 
 export interface AddingDeps {
   readonly config: () => ClusterConfig;
-  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'push' | 'redact'>;
+  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact'>;
   readonly agents: AgentRegistry;
   /** Report of all nodes about the guest; undefined without one. */
   readonly look: () => Promise<GuestReport | undefined>;
@@ -63,7 +63,7 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   if (command.expect !== undefined && command.expect !== digest)
     return refuse('cluster.xml has changed since the difference was shown: try again', found, 'AGAIN');
   const why = `guest ${name} added`;
-  const pushed = await deps.configManager().push({ text: edited.text, who: command.who, why });
+  const pushed = await deps.configManager().apply({ text: edited.text, who: command.who, why });
   return {
     ...found,
     ok: pushed.ok,

@@ -4,7 +4,8 @@
  * the ledger would have to know.
  */
 
-import type { GuestAddCommand, GuestControl, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -43,7 +44,7 @@ export interface GuestCommandsDeps
   };
 }
 
-export interface GuestCommands extends Omit<GuestControl, 'mayStart'> {
+export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
   /** Answers another member, also about fences. Never rejects. */
   answer(question: GuestQuestion | FenceQuestion, argument: unknown): Promise<object>;
   waits(): readonly Wait[];

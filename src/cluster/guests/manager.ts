@@ -1,6 +1,6 @@
 /** Everything about guests on one node: operators' commands, the guard for libvirt's hook, shared definitions. */
 
-import type { GuestControl } from '#src/api/types/guest-commands.ts';
+import type { HandlersOf } from '#src/api/operations.ts';
 import type { Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
@@ -46,7 +46,7 @@ type StateQuestion =
   | typeof STORE_QUESTION
   | typeof SYNC_QUESTION;
 
-export interface GuestManager extends GuestControl, Pick<GuestCommands, 'waits'> {
+export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits'> {
   /** Answers another member. Never rejects. */
   answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */

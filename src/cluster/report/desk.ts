@@ -3,7 +3,8 @@
  * one at a time, and travels in pieces: no message is long enough to hold up another one.
  */
 
-import type { ReportAnswer, ReportControl, ReportRequest } from '#src/api/types/report.ts';
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import { REPORT_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -21,7 +22,7 @@ export interface ReportDeskDeps {
   readonly clock: Clock;
 }
 
-export interface ReportDesk extends ReportControl {
+export interface ReportDesk extends HandlersOf<'report'> {
   /** Answers for this host. Never rejects. */
   answer(request: unknown): Promise<ReportAnswer>;
 }

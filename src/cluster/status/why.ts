@@ -2,8 +2,9 @@
  * `picket why`: the cause and the next command for a service or a node. It reads the ledger, so every node says the same,
  * also after a restart; only where a service could go is asked of the coordinator.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterControl, WhyResult } from '#src/api/types/commands.ts';
+import type { ClusterControl } from '#src/api/operations.ts';
 import type { Explanation, Why } from '#src/api/types/status.ts';
 import type { Sight } from '#src/cluster/fencing/signs-of-life.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
@@ -24,7 +25,7 @@ export async function answerWhy(
   membership: Pick<Membership, 'agreement' | 'peers'>,
   watches: { readonly sight: () => Pick<Sight, 'booting' | 'powered' | 'silent' | 'deaf'> },
   name: string,
-): Promise<WhyResult> {
+): ReturnType<ClusterControl['why']> {
   const { ledger, activeView: view } = membership.agreement;
   const status = control.status();
   const sight = { self: status.nodeId, peers: membership.peers(), view, ...watches.sight() };

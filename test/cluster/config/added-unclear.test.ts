@@ -11,7 +11,7 @@ test.each([[[1]], [[1, 2]], [[2, 3]], [[1, 2, 3]]])('on nodes %j', async (unclea
   const world = await runningCluster(PLAN, 3);
   for (const node of unclear) world.services.behave('service:odd', node, { monitor: 'fail', start: 'fail' });
   const next = nextVersion(world.config, 2, [...world.config.services, svc('odd', res('odd'))]);
-  const pushed = world.host(1).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+  const pushed = world.host(1).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
   const result = await asked(world, pushed, 90_000);
   expect(result.ok).toBe(true);
   await world.until('nobody checks any more', () => {

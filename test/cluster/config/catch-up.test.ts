@@ -112,7 +112,7 @@ describe('a node that was away', () => {
       command: ['picket', 'config', 'restore', '--file'],
       on: 'node3',
     });
-    const restored = world.host(3).daemon?.configRestore({ file: true, who: 'root', why: '' });
+    const restored = world.host(3).daemon?.config.restore({ file: true, who: 'root', why: '' });
     expect(await asked(world, restored)).toMatchObject({ ok: true });
     expect(statusOf(world, 3).warnings).toEqual([]);
     expect(statusOf(world, 3).configDigest).toBe(statusOf(world, 1).configDigest);
@@ -195,7 +195,7 @@ describe('what happens while a version comes in force', () => {
     const world = await runningCluster(PLAN, 10 + victim);
     const asking = victim === 1 ? 2 : 1;
     const next = nextVersion(world.config, 2, changed(world.config));
-    const pushed = world.host(asking).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    const pushed = world.host(asking).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     await world.run(victim * 3);
     world.host(victim).powerOff();
     const result = await asked(world, pushed);
@@ -216,7 +216,7 @@ describe('what happens while a version comes in force', () => {
     expect(world.where('service:web')).toEqual([2]);
     world.services.behave('service:web', 2, { stop: 'slow' }, 'httpd');
     const next = nextVersion(world.config, 2, changed(world.config));
-    const pushed = world.host(3).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    const pushed = world.host(3).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     await world.until('it is in force', () => statusOf(world, 3).configVersion === 2);
     const coordinator = Number(statusOf(world, 3).view?.coordinator.slice(-1));
     expect(coordinator).toBe(1);
@@ -238,7 +238,7 @@ describe('what happens while a version comes in force', () => {
     const world = await runningCluster(PLAN, 5);
     world.services.behave('service:web', 1, { stop: 'slow' }, 'httpd');
     const next = nextVersion(world.config, 2, changed(world.config));
-    void world.host(2).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    void world.host(2).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     await world.until('it is in force', () => statusOf(world, 1).configVersion === 2);
     world.host(1).killDaemon(500);
     await world.until(
@@ -258,7 +258,7 @@ describe('what happens while a version comes in force', () => {
       2,
       world.config.services.filter(({ name }) => name !== 'web'),
     );
-    void world.host(2).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    void world.host(2).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     await world.until('it is in force', () => statusOf(world, 1).configVersion === 2);
     world.host(1).killDaemon(500);
     await world.until(

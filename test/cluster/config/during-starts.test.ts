@@ -49,7 +49,7 @@ test('a start that waits for its turn on its node does not take what the new ver
   const next = [{ ...a, resources: [res('r')] }, { ...b, resources: [res('q'), res('p')] }, c];
   void world
     .host(1)
-    .daemon?.configPush({ text: configText(nextVersion(world.config, 2, next)), who: 'root', why: '' });
+    .daemon?.config.push({ text: configText(nextVersion(world.config, 2, next)), who: 'root', why: '' });
   await watched(world, 2_000);
   expect(serviceOn(world, 2, 'service:b').state).toBe('started');
   const wait = statusOf(world, 2).waits.find(({ what }) => what.startsWith('service:b'));
@@ -95,7 +95,7 @@ test('two pushes of the same text: neither is told that it is in force before ev
     world.host(2).disk.writes = 'slow';
     const done: string[] = [];
     const say = async (): Promise<void> => {
-      const { ok } = (await world.host(1).daemon?.configPush({ text, who: 'root', why: '' })) ?? {
+      const { ok } = (await world.host(1).daemon?.config.push({ text, who: 'root', why: '' })) ?? {
         ok: false,
       };
       done.push(`${ok} ${statusOf(world, 2).configVersion}`);

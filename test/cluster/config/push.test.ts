@@ -49,7 +49,7 @@ describe('a push', () => {
     const world = await runningCluster(PLAN);
     const { web, db } = oldServices(world.config);
     const next = nextVersion(world.config, 2, [web, db, svc('mail', res('smtp'))]);
-    void world.host(1).daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    void world.host(1).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     const records = (node: number) =>
       new Map(storedOn(world, node).records.map(({ key, value }) => [key, value]));
     const version = (node: number) => (records(node).get('config') as { version?: number }).version;

@@ -9,7 +9,7 @@ import { activeResources, follows, nextVersion, push, res } from '#test/cluster/
 const PLAN = { nodes: 2, services: [{ name: 'web', resources: [res('ip'), res('httpd')] }] };
 
 function restore(world: World, node: number, version: number): Promise<ConfigPushResult> {
-  return asked(world, world.host(node).daemon?.configRestore({ version, who: 'root', why: '' }));
+  return asked(world, world.host(node).daemon?.config.restore({ version, who: 'root', why: '' }));
 }
 
 test('an earlier version is in force again under the next number, from any node', async () => {
@@ -20,7 +20,7 @@ test('an earlier version is in force again under the next number, from any node'
   expect(await restore(world, 2, 1)).toMatchObject({ ok: true, problems: [] });
   await world.until('web is back', () => follows(world, 3));
   expect(Object.values(activeResources(world, ['service:web']))).toEqual(['httpd=1 ip=1']);
-  const [newest] = (await asked(world, world.host(1).daemon?.configHistory())) ?? [];
+  const [newest] = (await asked(world, world.host(1).daemon?.config.history())) ?? [];
   expect(newest).toMatchObject({ version: 3, by: 'root', why: 'version 1 restored' });
   for (const node of [1, 2]) expect(statusOf(world, node).warnings).toEqual([]);
 });
@@ -53,7 +53,7 @@ test('the advice to restore the file of a node stays right when another version 
   const next = { ...world.config, version: 2 };
   expect(await push(world, 1, next)).toMatchObject({ ok: true });
   await world.until('it is in force', () => follows(world, 2));
-  const restored = world.host(2).daemon?.configRestore({ file: true, who: 'root', why: '' });
+  const restored = world.host(2).daemon?.config.restore({ file: true, who: 'root', why: '' });
   expect(await asked(world, restored)).toMatchObject({ ok: true });
   expect(Buffer.from(disk.files.get('/etc/picket/cluster.xml')?.now ?? []).toString()).toBe(configText(next));
   for (const node of [1, 2]) expect(statusOf(world, node)).toMatchObject({ configVersion: 2, warnings: [] });

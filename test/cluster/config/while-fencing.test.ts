@@ -77,7 +77,7 @@ test.each(SEEDS)('seed %i', async (seed) => {
       if (verb !== 'none') void world.host(dice.pick([1, 2, 3])).daemon?.service({ verb, service: name });
     }
     await watched(world, dice.between(0, 3_000));
-    void from.daemon?.configPush({ text: configText(next), who: 'root', why: '' });
+    void from.daemon?.config.push({ text: configText(next), who: 'root', why: '' });
     await watched(world, dice.between(0, 400));
     const victim = world.host(dice.pick([1, 2, 3]));
     const fault = dice.pick(['power', 'kill', 'restart', 'cut', 'pause'] as const);

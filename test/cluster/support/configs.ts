@@ -28,7 +28,7 @@ export function nextVersion(
 /** An operator at that node pushes the configuration; resolves with the result. */
 export function push(world: World, node: number, config: ClusterConfig): Promise<ConfigPushResult> {
   const command = { text: configText(config), who: 'root', why: 'a test' };
-  return asked(world, world.host(node).daemon?.configPush(command));
+  return asked(world, world.host(node).daemon?.config.push(command));
 }
 
 /** Every node that is up uses that version, and every service of it is settled. */

@@ -57,7 +57,7 @@ export async function examine(
   status: StatusDocument,
   now: Millis,
 ): Promise<Examination> {
-  const looked = await client.doctor().catch(asControlError);
+  const looked = await client.doctor.look().catch(asControlError);
   const guests = await lookAtGuests(client, status, looked);
   const hosts =
     looked instanceof ControlError ? await unseen(looked, status, now) : nodeFindings(looked, now);
@@ -105,7 +105,7 @@ async function lookAtGuests(
     const nodes = looked instanceof ControlError ? [] : looked.nodes;
     return { nodes: nodes.map(({ node }) => ({ node, problem: '', findings: [] })), guests: [] };
   }
-  const found = await client.guests([], GUESTS_WITHIN).catch(asControlError);
+  const found = await client.withTimeout(GUESTS_WITHIN).guests.look([]).catch(asControlError);
   if (found instanceof ControlError) return found;
   return { ...found, guests: found.guests.filter(({ service }) => service !== null) };
 }

@@ -115,7 +115,7 @@ async function gatherAll(task: Task, status: StatusDocument | undefined): Promis
 
 async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPart | Missing> {
   const { ports, client, span, options, workshop } = task;
-  const data = await client.reportPart(node, span).catch((error: unknown) => {
+  const data = await fetchPart(client, node, span).catch((error: unknown) => {
     if (!(error instanceof ControlError)) throw error;
     const isOlder = error.problem?.['status'] === 404;
     const why = isOlder
@@ -163,4 +163,22 @@ function fileTime(at: Millis): string {
     .slice(0, 16)
     .replace(' ', '-')
     .replaceAll(/(?<=\d)[-:](?=\d\d(?:-|$))/g, '');
+}
+
+/** Returns the node's part as a gzip file. Rejects with ControlError if the local daemon fails. */
+async function fetchPart(
+  client: ControlClient,
+  node: string,
+  span: Span,
+): Promise<Uint8Array | { readonly problem: string }> {
+  const begun = await client.report.ask(node, span);
+  if (!('pieces' in begun))
+    return { problem: 'problem' in begun ? begun.problem : 'it answered something else' };
+  const data: Buffer[] = [];
+  while (data.length < begun.pieces) {
+    const answer = await client.report.ask(node, { part: begun.part, piece: data.length });
+    if (!('data' in answer)) return { problem: 'problem' in answer ? answer.problem : 'a piece is missing' };
+    data.push(Buffer.from(answer.data, 'base64'));
+  }
+  return Buffer.concat(data);
 }

@@ -41,7 +41,7 @@ export interface Standing {
 /** What the cluster has now. Throws CliError when there is none. */
 export async function standingConfig(client: ControlClient): Promise<Standing> {
   try {
-    const { text } = await client.config();
+    const { text } = await client.config.show();
     return { text, config: good(text), client };
   } catch (error) {
     if (!(error instanceof ControlError) || error.kind !== 'no-daemon') throw error;
@@ -111,7 +111,7 @@ export function push(
   const until = clock.now() + SESSIONS_WITHIN;
   return changeConfig(client, { message, ...options }, async (person) => {
     for (;;) {
-      const result = await client.configPush({ text, name: 'cluster.xml', ...person });
+      const result = await client.config.push({ text, name: 'cluster.xml', ...person });
       if (result.ok || result.code !== 'AGAIN' || clock.now() > until) return result;
       await pause(clock, 500);
     }

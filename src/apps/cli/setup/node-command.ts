@@ -125,7 +125,7 @@ function asRoot(options: ChangeOptions, work: (ports: SetupPorts) => Promise<num
 async function trueConfig(client: ControlClient): Promise<Standing> {
   const standing = await standingConfig(client);
   if (standing.client === undefined) return standing;
-  const { file, digest } = await client.config();
+  const { file, digest } = await client.config.show();
   if (file?.digest !== digest)
     throw new CliError(
       `${CLUSTER_FILE} of this host is not the version in force: picket config push ${CLUSTER_FILE}, or picket config restore --file`,

@@ -127,7 +127,7 @@ async function tellWhatLacks(
   const { config, fencePlaces } = loadConfig(text, file, agents);
   if (config === undefined || fencePlaces === undefined) return;
   const here = await problemsHere({ text, file, config, fencePlaces }, createFiles(), false);
-  const others = client === undefined ? [] : (await client.configCheck(text, file)).nodes;
+  const others = client === undefined ? [] : (await client.config.check(text, file)).nodes;
   for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
     for (const problem of problems ?? []) {
       // Units that systemd starts are taken care of.

@@ -26,7 +26,7 @@ export async function serviceRemoveCommand(
   if ('problem' in edited) throw new CliError(`cluster.xml can't be changed: ${edited.problem}`);
   good(edited.text);
   if (standing.client !== undefined && options.json !== true) {
-    const diff = await standing.client.configDiff(edited.text, 'cluster.xml');
+    const diff = await standing.client.config.diff(edited.text, 'cluster.xml');
     print(diffLines(diff).slice(1).map(oneLine).join('\n'));
   }
   return withShells(createSetupPorts(options.json !== true), async (ports) =>

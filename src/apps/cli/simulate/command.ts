@@ -101,7 +101,7 @@ async function readGiven(given: readonly string[], client: ControlClient): Promi
     const found = await findConfig(files, file).catch((error: unknown) => {
       // The group picket may ask the daemon, and not read the file.
       if (isFile || !(error instanceof HostError) || error.code !== 'EACCES') throw error;
-      return client.config();
+      return client.config.show();
     });
     if (found !== undefined) return { file, text: found.text, events: eventsOf(isFile ? others : given) };
   }

@@ -93,7 +93,7 @@ export function createDesk(client: ControlClient, clock: Clock, changed: () => v
 async function ask(client: ControlClient, read: Order, line: string): Promise<Question | undefined> {
   if (read.kind !== 'use-data') return questionFor(read, line, await client.status());
   const { resource, node } = read;
-  const { code, message, steps = [] } = await client.drbdUseData({ resource, node, who: '', dryRun: true });
+  const { code, message, steps = [] } = await client.drbd.useData({ resource, node, who: '', dryRun: true });
   if (code !== 'SUCCESS') throw new ProblemError({ ...problem(409, message), steps });
   return { text: useDataWarning(message), name: node };
 }
@@ -112,7 +112,7 @@ async function order(client: ControlClient, read: Order, who: string): Promise<C
     case 'confirm-down':
       return client.confirmDown({ ...read.command, who });
     case 'use-data':
-      return client.drbdUseData({ resource: read.resource, node: read.node, who });
+      return client.drbd.useData({ resource: read.resource, node: read.node, who });
   }
 }
 

@@ -1,0 +1,431 @@
+/**
+ * The operations of the API. The server, request validation, the client, the node's interface, the dispatch of
+ * forwarded commands and docs/openapi.json all derive from this table. Handlers report failures in their results
+ * and never reject.
+ */
+import * as v from 'valibot';
+import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
+import { flatten, type Handlers, type Operation, operation } from './operation.ts';
+import { refuse } from './problem.ts';
+import {
+  commandList,
+  commandReply,
+  emptyReply,
+  json,
+  listOf,
+  pushReply,
+  reloadReply,
+  requireSuccess,
+} from './replies.ts';
+import * as commands from './types/commands.ts';
+import { DoctorResult } from './types/doctor.ts';
+import * as guests from './types/guest-commands.ts';
+import { ReportAnswer, type ReportRequest } from './types/report.ts';
+import { count, described, flag, names, optional, shortText, text } from './types/schema.ts';
+import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
+
+const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
+
+const wholeNumber = (message: v.ErrorMessage<v.NumberIssue>) => v.pipe(v.number(message), v.integer());
+
+const after = described(
+  wholeNumber(({ input }) => `must be a whole number, not ${JSON.stringify(String(input).slice(0, 40))}`),
+  'Only events with a greater sequence number',
+);
+
+const node = commands.nodeName;
+const who = optional(commands.operatorName);
+const drainFields = {
+  node,
+  who,
+  wait: optional(flag('Respond only after the services have moved'), false),
+  stop: optional(flag('Stop services that no other node can run'), false),
+};
+
+/** Declares one route of `restrict`. Maintenance has a single route, whose field `on` selects the verb. */
+function restriction(
+  name: commands.RestrictVerb | 'maintenance',
+  request: v.ObjectEntries,
+  texts: Pick<Operation, 'summary' | 'description'>,
+) {
+  return operation({
+    route: 'node' in request ? `POST /v1/nodes/{node}/${name}` : `POST /v1/${name}`,
+    access: 'operators',
+    forward: 'restrict',
+    ...texts,
+    request,
+    reply: commandReply,
+    toArgs: ({ on, ...rest }): [commands.RestrictCommand] => [
+      { verb: name === 'maintenance' ? `maintenance-${on === true ? 'on' : 'off'}` : name, ...rest },
+    ],
+    toRequest: ({ verb, ...rest }) =>
+      name === 'maintenance' ? { ...rest, on: verb === 'maintenance-on' } : rest,
+    accepts: ({ verb }) => verb.startsWith(name),
+  });
+}
+
+/** JSON escapes can double the size of cluster.xml. */
+const configUpload = {
+  bodyLimit: 2 * LONGEST_CONFIG + 64 * 1024,
+  check(request: { readonly text: string }): void {
+    const message = tooLong(Buffer.byteLength(request.text));
+    if (message !== undefined) refuse(413, `${message} (${TOO_LONG_HINT})`);
+  },
+};
+const configFile = {
+  text: commands.configPushFields.text,
+  name: optional(commands.configFileName, 'cluster.xml'),
+};
+
+const TABLE = {
+  status: operation({
+    route: 'GET /v1/status',
+    access: 'everyone',
+    summary: 'Show the cluster as this node sees it',
+    reply: json(StatusDocument),
+  }),
+  events: operation({
+    route: 'GET /v1/events',
+    access: 'everyone',
+    summary: 'List stored events, oldest first',
+    request: { after: optional(after, 0) },
+    args: ['after'],
+    reply: listOf('events', ClusterEvent),
+  }),
+  explain: operation({
+    route: 'GET /v1/services/{service}/explain',
+    access: 'everyone',
+    forward: 'explain',
+    summary: 'Explain where each instance of a service can run, and what it is waiting for',
+    request: { service: commands.serviceFields.service },
+    args: ['service'],
+    reply: commandList('explanations', Explanation),
+  }),
+  why: operation({
+    route: 'GET /v1/why/{name}',
+    access: 'everyone',
+    summary: 'Explain the state of a service or node, and suggest remedies',
+    request: { name: text('A service or a node; there is one answer for each match') },
+    args: ['name'],
+    reply: commandList('answers', Why),
+  }),
+  service: operation({
+    route: 'POST /v1/services/{service}/{verb}',
+    access: 'operators',
+    forward: 'service',
+    summary: 'Run a command on a service',
+    description: BLOCKS,
+    request: commands.serviceFields,
+    reply: commandReply,
+    check({ verb, node, prefer, althoughUnclear }) {
+      if (node !== undefined && verb !== 'enable' && verb !== 'relocate' && verb !== 'migrate')
+        refuse(400, `${verb} takes no node; enable, relocate and migrate do`);
+      if (prefer !== undefined && (verb !== 'enable' || node !== undefined))
+        refuse(400, 'prefer is for enable without a node');
+      if (althoughUnclear && verb !== 'disable') refuse(400, 'althoughUnclear is for disable');
+    },
+  }),
+  fence: operation({
+    route: 'POST /v1/nodes/{node}/fence',
+    access: 'operators',
+    forward: 'fence',
+    summary: 'Fence a node',
+    description: BLOCKS,
+    request: {
+      node,
+      action: optional(v.pipe(shortText(), v.picklist(['off', 'reboot'], 'must be off or reboot')), 'reboot'),
+    },
+    reply: commandReply,
+    toArgs: (request): [commands.FenceCommand] => [request],
+  }),
+  fenceTest: operation({
+    route: 'POST /v1/nodes/{node}/fence-test',
+    access: 'operators',
+    forward: 'fence-test',
+    summary: "Test a node's fence devices from every member, without switching the power",
+    description: 'A test that finds a problem also returns status 200; see `code` and `paths`.',
+    request: commands.fenceTestFields,
+    reply: json(commands.FenceTestResult, (result) => {
+      if (result.paths.length === 0) requireSuccess(result);
+    }),
+  }),
+  confirmDown: operation({
+    route: 'POST /v1/nodes/{node}/confirm-down',
+    access: 'operators',
+    forward: 'confirm-down',
+    summary: 'Confirm that a lost node is powered off',
+    description:
+      'For a fence that cannot succeed. If the node is still running, its services run twice and corrupt their data.',
+    request: commands.confirmDownFields,
+    reply: commandReply,
+  }),
+  restrict: [
+    restriction('standby', drainFields, {
+      summary: 'Move all services off a node and place none there',
+      description: 'Standby lasts until `online`, also across restarts.',
+    }),
+    restriction(
+      'reboot',
+      {
+        ...drainFields,
+        timeout: optional(count('Time to move the services, in ms; default 15 min', 86_400_000)),
+      },
+      {
+        summary: 'Move all services off a node and reboot it',
+        description:
+          'The node is in standby until it is back. It is not rebooted while a service remains on it.',
+      },
+    ),
+    restriction('online', { node, who }, { summary: 'End standby, or admit a node after a fence loop' }),
+    restriction(
+      'lock',
+      { who },
+      { summary: 'Start no services; stops, monitors and local restarts continue' },
+    ),
+    restriction('unlock', { who }, { summary: 'End the lock and start waiting services' }),
+    restriction(
+      'maintenance',
+      { who, on: flag('True begins, false ends') },
+      { summary: 'Suspend or resume the management of all services' },
+    ),
+  ],
+  config: {
+    show: operation({
+      route: 'GET /v1/config',
+      access: 'operators',
+      summary: 'Show the active cluster.xml, without passwords',
+      request: { version: optional(described(wholeNumber('must be a whole number'), 'An earlier version')) },
+      args: ['version'],
+      reply: {
+        ...json(commands.ConfigDocument),
+        encode: (found: commands.ConfigDocument | undefined, { version }: { readonly version?: number }) =>
+          found ?? refuse(404, `this node does not have version ${version} of cluster.xml`),
+      },
+    }),
+    history: operation({
+      route: 'GET /v1/config/history',
+      access: 'operators',
+      summary: 'List the applied versions of cluster.xml, newest first',
+      reply: listOf('versions', commands.ConfigVersion),
+    }),
+    diff: operation({
+      route: 'POST /v1/config/diff',
+      access: 'operators',
+      summary: 'Show what applying a cluster.xml would change',
+      ...configUpload,
+      request: configFile,
+      args: ['text', 'name'],
+      reply: json(commands.ConfigDiff),
+    }),
+    check: operation({
+      route: 'POST /v1/config/check',
+      access: 'operators',
+      summary: 'Check a cluster.xml against the hosts of all other nodes',
+      ...configUpload,
+      request: configFile,
+      args: ['text', 'name'],
+      reply: json(commands.ConfigCheck),
+    }),
+    push: operation({
+      route: 'POST /v1/config/push',
+      access: 'operators',
+      forward: 'config-push',
+      summary: 'Apply a cluster.xml on all members, or on none',
+      description: `\`text\` is the file's content; masked values (***) are restored. ${BLOCKS}`,
+      ...configUpload,
+      request: commands.configPushFields,
+      reply: pushReply,
+    }),
+    restore: operation({
+      route: 'POST /v1/config/restore',
+      access: 'operators',
+      summary: 'Apply an earlier version again, under the next config_version',
+      description: BLOCKS,
+      request: {
+        version: optional(count('A version from /v1/config/history')),
+        file: optional(flag("Only overwrite this node's file with the active version")),
+        ...commands.changeFields,
+      },
+      reply: pushReply,
+      toArgs({ version, file = false, ...change }): [commands.ConfigRestoreCommand] {
+        if (file === (version !== undefined))
+          refuse(400, 'give either version, the one to restore, or "file": true');
+        return [version === undefined ? { file: true, ...change } : { version, ...change }];
+      },
+    }),
+  },
+  guests: {
+    // This query and `doctor.look` start programs on every node, so they are POST requests for operators.
+    look: operation({
+      route: 'POST /v1/guests/look',
+      access: 'operators',
+      summary: 'List the guests on all nodes, and the nodes that can run them',
+      request: { names: optional(names('Only these guests; all if empty'), []) },
+      args: ['names'],
+      reply: json(guests.GuestsResult),
+    }),
+    // The handler must not query the local libvirt, which is waiting for the hook.
+    mayStart: operation({
+      route: 'GET /v1/guests/{name}/start',
+      access: 'everyone',
+      summary: "Check whether a guest may start on this node, for libvirt's hook",
+      request: {
+        name: guests.guestName,
+        coming: optional(v.fallback(flag('The guest arrives by live migration'), false), false),
+      },
+      args: ['name', 'coming'],
+      reply: json(guests.GuestVerdict),
+    }),
+    add: operation({
+      route: 'POST /v1/guests/{name}/add',
+      access: 'operators',
+      summary: 'Add a guest to cluster.xml if the nodes can run it',
+      description: 'A rejected guest also returns status 200; see `ok` and `problems`.',
+      request: guests.guestAddFields,
+      reply: json(guests.GuestAddResult),
+    }),
+  },
+  report: {
+    ask: operation({
+      route: 'POST /v1/nodes/{node}/report',
+      access: 'operators',
+      summary: "Collect a node's part of `picket report`",
+      description:
+        'With `from` and `to`, the node collects its part, which takes up to two minutes. ' +
+        '`part` and `piece` then fetch it. The concatenated pieces are gzip-compressed JSON.',
+      request: {
+        node,
+        from: optional(count('Start of the period, in ms since 1970')),
+        to: optional(count('End of the period, in ms since 1970')),
+        part: optional(count('From the first response')),
+        piece: optional(count('Starts at 0')),
+      },
+      reply: json(ReportAnswer),
+      toArgs({ node, from, to, part, piece }): [node: string, request: ReportRequest] {
+        if (from !== undefined && to !== undefined) return [node, { from, to }];
+        if (part !== undefined && piece !== undefined) return [node, { part, piece }];
+        return refuse(400, 'from and to are missing, in ms since 1970; or part and piece');
+      },
+      toRequest: (node, request) => ({ node, ...request }),
+      // Slightly longer than one daemon waits for another.
+      timeout: (_, request) => ('from' in request ? 160_000 : 60_000),
+    }),
+  },
+  drbd: {
+    fencePeer: operation({
+      route: 'POST /v1/drbd/{resource}/fence-peer',
+      access: 'operators',
+      summary: 'Decide whether DRBD may continue without its peer, and fence the peer if necessary',
+      description: 'Blocks until the peer is confirmed off or reconnects, or until `patience` expires.',
+      request: {
+        resource: commands.drbdResource,
+        peers: optional(shortText("The peers' host names in DRBD, separated by spaces"), ''),
+        address: optional(shortText("The peer's replication address"), ''),
+        peerId: optional(count("DRBD 9's number of the peer", 255)),
+        patience: count('For how many seconds the handler waits', 600),
+      },
+      reply: json(commands.DrbdFencePeerResult),
+      toArgs: ({ peers, patience, ...rest }): [commands.DrbdFencePeerCommand] => [
+        { ...rest, names: peers.split(' ').filter((name) => name !== ''), patience: patience * 1_000 },
+      ],
+      toRequest: ({ resource, names, address, peerId, patience }) => {
+        return { resource, peers: names.join(' '), address, peerId, patience: Math.ceil(patience / 1_000) };
+      },
+      timeout: ({ patience }) => patience + 5_000,
+    }),
+    synced: operation({
+      route: 'POST /v1/drbd/{resource}/synced',
+      access: 'operators',
+      summary: 'Report that a DRBD resync has finished',
+      request: commands.drbdSyncedFields,
+      reply: emptyReply,
+      timeout: () => 5_000,
+    }),
+    useData: operation({
+      route: 'POST /v1/drbd/{resource}/use-data',
+      access: 'operators',
+      summary: "Use a node's copy of the data although its peer is missing",
+      description: 'Refused unless the peer is confirmed off. A refusal also returns status 200; see `code`.',
+      request: commands.drbdUseDataFields,
+      reply: json(commands.CommandResult),
+      timeout: () => 150_000,
+    }),
+  },
+  doctor: {
+    look: operation({
+      route: 'POST /v1/doctor',
+      access: 'operators',
+      summary: 'Collect diagnostics from every member',
+      reply: json(DoctorResult),
+      timeout: () => 30_000,
+    }),
+  },
+  reload: operation({
+    route: 'POST /v1/reload',
+    access: 'operators',
+    summary: 'Reread the key file and cluster.xml, and push cluster.xml',
+    request: { wait: optional(flag('Wait until the services use the new version; default true')) },
+    query: ['wait'],
+    args: ['wait'],
+    reply: reloadReply,
+  }),
+  restart: operation({
+    route: 'POST /v1/restart',
+    access: 'operators',
+    summary: 'Restart this daemon while its services keep running',
+    reply: json(commands.RestartResult, ({ ok, message }) => {
+      if (!ok) refuse(409, message);
+    }),
+  }),
+};
+
+/** The server implements these routes itself. */
+const SERVER_TABLE = {
+  stream: operation({
+    route: 'GET /v1/events/stream',
+    access: 'everyone',
+    summary: 'Follow events as they happen (server-sent events)',
+    description:
+      'With `after` or the header Last-Event-ID, stored events are sent first. `id` is the sequence number, ' +
+      '`event` the name, and `data` a ClusterEvent. A comment is sent every 15 s.',
+    request: { after: optional(after) },
+    reply: { ...json(text()), type: 'text/event-stream' },
+  }),
+  metrics: operation({
+    route: 'GET /metrics',
+    access: 'everyone',
+    summary: 'Show metrics for Prometheus',
+    reply: { ...json(text()), type: 'text/plain' },
+  }),
+  openApi: operation({
+    route: 'GET /v1/openapi.json',
+    access: 'everyone',
+    summary: 'Show the description of this API',
+    reply: json(v.looseObject({})),
+  }),
+};
+
+export type Operations = typeof TABLE;
+export const OPERATIONS = flatten(TABLE);
+export const ROUTES = [...OPERATIONS, ...flatten(SERVER_TABLE)];
+
+interface EventSource {
+  events(after: number): readonly ClusterEvent[] | Promise<readonly ClusterEvent[]>;
+  /** Calls the listener for every new event until the returned function is called. */
+  onEvent(listener: (event: ClusterEvent) => void): () => void;
+}
+
+/** The interface that src/cluster/node.ts implements. */
+export interface ClusterControl extends Omit<Handlers<Operations>, 'status' | 'events'>, EventSource {
+  status(): StatusDocument;
+}
+
+/** The handlers of one part of the node. */
+export type HandlersOf<Name extends keyof ClusterControl> = ClusterControl[Name];
+
+/** The operations for everyone. Their results may come from another thread; see remote-control.ts. */
+export interface ReadControl
+  extends Omit<Handlers<Operations, 'everyone'>, 'status' | 'events'>,
+    EventSource {
+  status(): StatusDocument | Promise<StatusDocument>;
+}

@@ -1,0 +1,87 @@
+/** How a handler's result becomes an HTTP response, and how the client turns the response back into a result. */
+import { type Problem, ProblemError, problem, statusOf } from './problem.ts';
+import { CommandResult, ConfigPushResult, ReloadResult } from './types/commands.ts';
+import { list, object, type Schema } from './types/schema.ts';
+
+/** `Result` is what the handler returns; `Seen` is what the client returns. */
+export interface Reply<Result, Seen = Result, Request = unknown> {
+  readonly schema: Schema;
+  /** The media type, if the response is not JSON. */
+  readonly type?: string;
+  /** Returns the body of a 200 response, or throws ProblemError. */
+  encode(result: Result, request: Request): unknown;
+  decode(body: unknown): Seen;
+  /** Returns the result that a problem document represents, or undefined if the client should throw. */
+  recover?(document: Problem): Seen | undefined;
+}
+
+/** Sends the result as it is, unless `check` throws ProblemError. */
+export function json<T>(schema: Schema<T>, check?: (result: T) => void): Reply<T> {
+  return {
+    schema,
+    encode(result) {
+      check?.(result);
+      return result;
+    },
+    decode: (body) => body as T,
+  };
+}
+
+/** Sends a list as the only field of an object. */
+export function listOf<T>(field: string, item: Schema<T>): Reply<readonly T[]> {
+  return {
+    schema: object({ [field]: list(item) }),
+    encode: (result) => ({ [field]: result }),
+    decode: (body) => (body as Record<string, readonly T[]>)[field] ?? [],
+  };
+}
+
+/** Like `listOf`, for a list that is part of a command result. */
+export function commandList<F extends string, T>(
+  field: F,
+  item: Schema<T>,
+): Reply<CommandResult & Readonly<Record<F, readonly T[]>>, readonly T[]> {
+  return {
+    ...listOf(field, item),
+    encode(result) {
+      requireSuccess(result);
+      return { [field]: result[field] };
+    },
+  };
+}
+
+/** The problem document keeps the result code for clients that print rgmanager's messages. */
+export function requireSuccess({ code, message, owner, steps }: CommandResult): void {
+  if (code === 'SUCCESS') return;
+  throw new ProblemError({ ...problem(statusOf(code), message), code, owner, ...(steps && { steps }) });
+}
+
+export const commandReply: Reply<CommandResult> = {
+  ...json(CommandResult, requireSuccess),
+  recover: ({ code, detail: message, owner = null, steps }) =>
+    code && { code, message, owner, ...(steps && { steps }) },
+};
+
+export const pushReply: Reply<ConfigPushResult> = {
+  ...json(ConfigPushResult, ({ ok, code, message, problems, steps }) => {
+    if (ok) return;
+    const status = code === 'INVAL' || code === 'FAIL' ? 422 : statusOf(code);
+    throw new ProblemError({ ...problem(status, message), code, problems, ...(steps && { steps }) });
+  }),
+  recover: ({ code, detail: message, problems = [], steps }) =>
+    code && { ok: false, code, message, problems, ...(steps && { steps }) },
+};
+
+export const reloadReply: Reply<ReloadResult> = {
+  ...json(ReloadResult, ({ ok, message, problems }) => {
+    if (!ok) throw new ProblemError({ ...problem(422, message), problems });
+  }),
+  recover: ({ status, detail: message, problems = [] }) =>
+    status === 422 ? { ok: false, message, problems } : undefined,
+};
+
+export const emptyReply: Reply<undefined> = {
+  schema: object({}),
+  encode: () => ({}),
+  decode: () => undefined,
+};

@@ -1,0 +1,84 @@
+/** Real daemons respond to every operation with exactly the documented fields. */
+import { readFile } from 'node:fs/promises';
+import { request } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { OPERATIONS } from '#src/api/operations.ts';
+import { Problem } from '#src/api/problem.ts';
+import { match } from '#src/api/request.ts';
+import { schemaErrors } from '#test/api/schema-errors.ts';
+import { createCluster } from './harness.ts';
+
+function send(socketPath: string, method: string, path: string, body?: object) {
+  return new Promise<{ status: number | undefined; body: unknown }>((resolve, reject) => {
+    request({ socketPath, method, path, agent: false }, (response) => {
+      json(response).then((body) => resolve({ status: response.statusCode, body }), reject);
+    })
+      .on('error', reject)
+      .end(JSON.stringify(body));
+  });
+}
+
+test('every response matches its schema', async () => {
+  const cluster = await createCluster();
+  const [n1] = await cluster.startPair();
+  const text = await readFile(cluster.config, 'utf8');
+  const next = text
+    .replace('config_version="1"', 'config_version="2"')
+    .replace('</cluster>', '<!-- new --></cluster>');
+  const who = 'root';
+  const untested = new Set(OPERATIONS.map(({ route }) => route));
+
+  /** A request with a body is a POST. n2 is not the coordinator, so it forwards commands. */
+  async function check(status: number, path: string, body?: object, node = 'n2'): Promise<void> {
+    const method = body === undefined ? 'GET' : 'POST';
+    const found = match(method, path);
+    if (found.kind !== 'route') throw new Error(`${path} is not a route`);
+    untested.delete(found.route.route);
+    const response = await send(cluster.socket(node), method, path, body);
+    expect.soft(response, path).toEqual({ status, body: response.body });
+    expect
+      .soft(schemaErrors(response.status === 200 ? found.route.reply.schema : Problem, response.body), path)
+      .toEqual([]);
+  }
+
+  await check(200, '/v1/services/a/freeze', { who });
+  await check(409, '/v1/services/a/restart', { who });
+  await check(200, '/v1/services/a/explain');
+  await check(200, '/v1/why/a');
+  await check(200, '/v1/lock', { who });
+  await check(200, '/v1/maintenance', { who, on: true });
+  await check(200, '/v1/status');
+  await check(200, '/v1/maintenance', { who, on: false });
+  await check(200, '/v1/unlock', { who });
+  await check(200, '/v1/services/a/thaw', { who });
+  await check(200, '/v1/nodes/n2/standby', { who, wait: true });
+  await check(200, '/v1/why/n2');
+  await check(200, '/v1/nodes/n2/online', { who });
+  await check(404, '/v1/nodes/n9/reboot', { who });
+  await check(200, '/v1/nodes/n1/fence-test', { who });
+  await check(409, '/v1/nodes/n1/confirm-down', { who });
+  await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });
+  await check(200, '/v1/config/check', { text: next });
+  await check(422, '/v1/config/push', { text: 'broken', who });
+  await check(200, '/v1/config/push', { text: next, who });
+  await check(422, '/v1/config/restore', { version: 7, who });
+  await check(200, '/v1/config');
+  await check(200, '/v1/config/history');
+  await check(200, '/v1/reload', {});
+  await check(200, '/v1/guests/look', {});
+  await check(200, '/v1/guests/g1/start');
+  await check(200, '/v1/guests/g1/add', { who, dryRun: true });
+  await check(200, '/v1/nodes/n1/report', { part: 1, piece: 0 });
+  await check(200, '/v1/drbd/r0/fence-peer', { patience: 0 });
+  await check(200, '/v1/drbd/r0/synced', {});
+  await check(200, '/v1/drbd/r0/use-data', { node: 'n1', dryRun: true });
+  await check(200, '/v1/doctor', {});
+  await check(404, '/v1/nodes/n9/fence', {});
+  await check(200, '/v1/nodes/n2/fence', { action: 'off' }, 'n1');
+  await n1.event('node.fenced', { node: 'n2' });
+  await check(200, '/v1/status', undefined, 'n1');
+  await check(200, '/v1/events', undefined, 'n1');
+  await check(200, '/v1/restart', {}, 'n1');
+  expect([...untested]).toEqual([]);
+});

@@ -1,0 +1,85 @@
+/** Generates docs/openapi.json from the table of operations. The daemon serves that file. */
+import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from '@valibot/to-json-schema';
+import type * as v from 'valibot';
+import type { Operation } from '#src/api/operation.ts';
+import { ROUTES } from '#src/api/operations.ts';
+import { Problem } from '#src/api/problem.ts';
+import * as commands from '#src/api/types/commands.ts';
+import * as doctor from '#src/api/types/doctor.ts';
+import * as fencing from '#src/api/types/fencing-status.ts';
+import * as guests from '#src/api/types/guest-commands.ts';
+import { ReportAnswer } from '#src/api/types/report.ts';
+import * as status from '#src/api/types/status.ts';
+import { VERSION } from '#src/wire/version.ts';
+
+/** An exported schema whose name starts with a capital letter becomes a named component. */
+export const COMPONENTS = Object.fromEntries(
+  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ReportAnswer, Problem })
+    .filter(([name, value]) => /^[A-Z]/.test(name) && (value as { kind?: unknown }).kind === 'schema')
+    .sort(([a], [b]) => (a < b ? -1 : 1)),
+) as Record<string, v.GenericSchema>;
+
+const CONFIG: ConversionConfig = {
+  target: 'draft-2020-12',
+  typeMode: 'output',
+  overrideRef: ({ referenceId }) => `#/components/schemas/${referenceId}`,
+  // The schemas are strict for the tests, but later versions may add fields to any response.
+  overrideSchema({ jsonSchema: { additionalProperties, ...open } }) {
+    return additionalProperties === false ? open : undefined;
+  },
+};
+
+function convert(schema: v.GenericSchema): JsonSchema {
+  const { $schema: _dialect, $defs: _components, ...rest } = toJsonSchema(schema, { ...CONFIG, definitions: COMPONENTS });
+  return rest;
+}
+
+export const isRequired = (schema: v.GenericSchema): boolean => !('wrapped' in schema);
+
+function field(schema: v.GenericSchema): JsonSchema {
+  const { default: fallback, ...rest } = convert(schema);
+  return fallback === undefined || fallback === '' ? rest : { ...rest, default: fallback };
+}
+
+function describe({ method, access, summary, description, forward, fields, reply }: Operation): object {
+  const parameters = (['path', 'query'] as const).flatMap((place) =>
+    Object.entries(fields[place]).map(([name, one]) => {
+      const { description, ...schema } = field(one);
+      return { name, in: place, required: isRequired(one), description, schema };
+    }),
+  );
+  const body = Object.entries(fields.body);
+  const required = body.filter(([, one]) => isRequired(one)).map(([name]) => name);
+  const properties = Object.fromEntries(body.map(([name, one]) => [name, field(one)]));
+  const schema = { type: 'object', properties, required, additionalProperties: false };
+  const notes = [
+    description,
+    forward && 'Forwarded to the coordinator.',
+    method === 'GET' && access === 'operators' && 'Only on control.sock.',
+  ].filter(Boolean);
+  return {
+    summary,
+    ...(notes.length > 0 && { description: notes.join(' ') }),
+    ...(parameters.length > 0 && { parameters }),
+    ...(method === 'POST' && { requestBody: { required: required.length > 0, content: { 'application/json': { schema } } } }),
+    responses: {
+      200: { description: 'Result', content: { [reply.type ?? 'application/json']: { schema: convert(reply.schema) } } },
+      default: { description: 'Error', content: { 'application/problem+json': { schema: convert(Problem) } } },
+    },
+  };
+}
+
+export function openApi(): string {
+  const paths: Record<string, object> = {};
+  for (const route of ROUTES) paths[route.path] = { ...paths[route.path], [route.method.toLowerCase()]: describe(route) };
+  const info = {
+    title: 'Picket control API',
+    version: VERSION,
+    description:
+      'HTTP/1.1 on unix sockets: /run/picket/control.sock for everything (root and group picket), ' +
+      '/run/picket/status.sock for GET only (everyone). Errors are problem documents (RFC 9457).',
+    license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
+  };
+  const components = { schemas: toJsonSchemaDefs(COMPONENTS, CONFIG) };
+  return `${JSON.stringify({ openapi: '3.1.0', info, paths, components }, null, 2)}\n`;
+}
