@@ -5,11 +5,22 @@
 export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 
 /** Tests that only `npm run test:lab` runs. */
-export const LAB_STORIES: readonly string[] = ['node-add', 'guest-definitions'];
+export const LAB_STORIES: readonly string[] = [
+  'node-add',
+  'guest-definitions',
+  'guest-agent',
+  'guests-drbd-discarded',
+  'membership-5',
+];
 
 /** Beginnings of their files' names in test/integration: these need no virtual machines. */
 export const LONG_STORIES: readonly string[] = [
-  ...['fencing-bmc', 'fencing-duel', 'guests-source-dies', 'installation', 'simulate'],
+  'fencing-bmc',
+  'fencing-duel',
+  'guests-source-dies',
+  'guests-torn-migration',
+  'installation',
+  'simulate',
   'fencing-false-off',
   'episodes/episodes',
   ...LAB_STORIES,
