@@ -21,7 +21,7 @@ import * as commands from './types/commands.ts';
 import { DoctorResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
-import { count, described, flag, names, optional, shortText, text } from './types/schema.ts';
+import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
 import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
 
 const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
@@ -76,6 +76,9 @@ const configFile = {
   text: commands.configPushFields.text,
   name: optional(commands.configFileName, 'cluster.xml'),
 };
+
+export type ConfigRestoreCommand = Fields<typeof commands.changeFields> &
+  ({ readonly version: number } | { readonly file: true });
 
 const TABLE = {
   status: operation({
@@ -247,7 +250,7 @@ const TABLE = {
         ...commands.changeFields,
       },
       reply: pushReply,
-      toArgs({ version, file = false, ...change }): [commands.ConfigRestoreCommand] {
+      toArgs({ version, file = false, ...change }): [ConfigRestoreCommand] {
         if (file === (version !== undefined))
           refuse(400, 'give either version, the one to restore, or "file": true');
         return [version === undefined ? { file: true, ...change } : { version, ...change }];

@@ -22,6 +22,8 @@ type Told =
   | { readonly id: number; readonly answer: unknown }
   | { readonly id: number; readonly failed: string };
 
+const FOR_EVERYONE = OPERATIONS.filter(({ access }) => access === 'everyone');
+
 /** Most questions in progress at once; a reader asks one at a time. */
 const MOST_QUESTIONS = 1_000;
 
@@ -56,7 +58,7 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     inTurn(() => {
       const { id, question } = message as Asked;
       // Up to its first wait, the answer is computed within the turn.
-      const answer = new Promise((resolve) => resolve(invoke(control, ...question)));
+      const answer = new Promise((resolve) => resolve(answerTo(control, question)));
       // Also reached when an answer can't be sent to the other thread.
       answer
         .then((found) => tell({ id, answer: found }))
@@ -70,6 +72,13 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     leave();
     tellEvents();
   };
+}
+
+/** `control` is the whole node, and the other thread serves every user of the host, so the access is checked again. */
+function answerTo(control: ReadControl, [name, args]: Question): unknown {
+  if (!FOR_EVERYONE.some((operation) => operation.name === name))
+    throw new Error(`${name} is only for operators`);
+  return invoke(control, name, args);
 }
 
 /** Asks the node in the other thread. */
@@ -98,9 +107,8 @@ export function remoteControl(channel: Channel): ReadControl {
     channel.send({ id: last, question } satisfies Asked);
     return asked.promise;
   });
-  const forEveryone = OPERATIONS.filter(({ access }) => access === 'everyone');
   return {
-    ...(implement(forEveryone, (...question) => ask(question)) as ReadControl),
+    ...(implement(FOR_EVERYONE, (...question) => ask(question)) as ReadControl),
     onEvent(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

@@ -1,5 +1,5 @@
 /** A cluster that lives in memory behind the control API: what it is told is remembered, what it says is set by the test. */
-import type { ClusterControl } from '#src/api/operations.ts';
+import type { ClusterControl, ConfigRestoreCommand } from '#src/api/operations.ts';
 import type {
   CommandResult,
   ConfigCheck,
@@ -7,7 +7,6 @@ import type {
   ConfigDocument,
   ConfigPushCommand,
   ConfigPushResult,
-  ConfigRestoreCommand,
   ConfirmDownCommand,
   DrbdFencePeerCommand,
   DrbdFencePeerResult,

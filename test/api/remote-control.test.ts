@@ -36,6 +36,17 @@ test('questions and events cross over as they are', async () => {
   await expect.poll(() => heard).toContain('two');
 });
 
+test('the node refuses an operator command from the other thread', async () => {
+  const { port1, port2 } = new MessageChannel();
+  onTestFinished(() => port1.close());
+  const cluster = memoryCluster(healthy());
+  answerRemote(cluster, channelOf(port1), createClock());
+  const reply = new Promise((resolve) => port2.once('message', resolve));
+  port2.postMessage({ id: 1, question: ['restart', []] });
+  expect(await reply).toEqual({ id: 1, failed: 'Error: restart is only for operators' });
+  expect(cluster.told).toEqual([]);
+});
+
 test('no answer overtakes an event, and the last events are not lost at the end', async () => {
   const clock = createClock();
   // Only what is due at once happens: the events' own timer sends nothing.

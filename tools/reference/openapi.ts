@@ -1,5 +1,5 @@
 /** Generates docs/openapi.json from the table of operations. The daemon serves that file. */
-import { type ConversionConfig, type JsonSchema, toJsonSchema, toJsonSchemaDefs } from '@valibot/to-json-schema';
+import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema';
 import type * as v from 'valibot';
 import type { Operation } from '#src/api/operation.ts';
 import { ROUTES } from '#src/api/operations.ts';
@@ -19,19 +19,21 @@ export const COMPONENTS = Object.fromEntries(
     .sort(([a], [b]) => (a < b ? -1 : 1)),
 ) as Record<string, v.GenericSchema>;
 
-const CONFIG: ConversionConfig = {
-  target: 'draft-2020-12',
-  typeMode: 'output',
-  overrideRef: ({ referenceId }) => `#/components/schemas/${referenceId}`,
-  // The schemas are strict for the tests, but later versions may add fields to any response.
-  overrideSchema({ jsonSchema: { additionalProperties, ...open } }) {
-    return additionalProperties === false ? open : undefined;
-  },
-};
+const NAMES = new Map<object, string>(Object.entries(COMPONENTS).map(([name, schema]) => [schema, name]));
 
-function convert(schema: v.GenericSchema): JsonSchema {
-  const { $schema: _dialect, $defs: _components, ...rest } = toJsonSchema(schema, { ...CONFIG, definitions: COMPONENTS });
-  return rest;
+/** Components become references, except `expand`. The library's own `definitions` would inline a described one. */
+function convert(schema: v.GenericSchema, expand?: object): JsonSchema {
+  const { $schema: _dialect, ...converted } = toJsonSchema(schema, {
+    target: 'draft-2020-12',
+    typeMode: 'output',
+    overrideSchema({ valibotSchema, jsonSchema: { additionalProperties, ...open } }) {
+      const name = NAMES.get(valibotSchema);
+      if (name !== undefined && valibotSchema !== expand) return { $ref: `#/components/schemas/${name}` };
+      // The schemas are strict for the tests, but later versions may add fields to any response.
+      return additionalProperties === false ? open : undefined;
+    },
+  });
+  return converted;
 }
 
 export const isRequired = (schema: v.GenericSchema): boolean => !('wrapped' in schema);
@@ -80,6 +82,6 @@ export function openApi(): string {
       '/run/picket/status.sock for GET only (everyone). Errors are problem documents (RFC 9457).',
     license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
   };
-  const components = { schemas: toJsonSchemaDefs(COMPONENTS, CONFIG) };
+  const components = { schemas: Object.fromEntries(Object.entries(COMPONENTS).map(([name, one]) => [name, convert(one, one)])) };
   return `${JSON.stringify({ openapi: '3.1.0', info, paths, components }, null, 2)}\n`;
 }

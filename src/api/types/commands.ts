@@ -140,9 +140,6 @@ export const configPushFields = {
   ...changeFields,
 };
 
-export type ConfigRestoreCommand = Fields<typeof changeFields> &
-  ({ readonly version: number } | { readonly file: true });
-
 export type ConfigPushResult = Infer<typeof ConfigPushResult>;
 export const ConfigPushResult = object({
   ...outcome,

@@ -3,7 +3,8 @@
  * under the next number. `picket config restore --file` writes the version in force over the file on this node,
  * whichever that is by then: a proposed command must not mean something else a moment later.
  */
-import type { ConfigPushCommand, ConfigPushResult, ConfigRestoreCommand } from '#src/api/types/commands.ts';
+import type { ConfigRestoreCommand } from '#src/api/operations.ts';
+import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import { type ConfigurationSource, nameOf } from '#src/cluster/base/configuration.ts';
