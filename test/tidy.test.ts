@@ -9,7 +9,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 /** A path below src -> the paths that it may import, in addition to its own. The longest matching path applies. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
-  'conditions/': ['host/ports.ts'],
+  'conditions/': ['host/ports.ts', 'config/lengths-of-time.ts'],
   'libvirt/': ['host/ports.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],

@@ -1,5 +1,5 @@
 /**
- * `npm run reference`: writes what docs/ has from the sources: events, metrics, routes of the HTTP API. Run it after a
+ * `npm run reference`: writes what docs/ has from the sources: conditions, events, metrics, routes of the HTTP API. Run it after a
  * change of their catalogues; a test compares. `npm run grammar` does the same for cluster.xml.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,12 +1,12 @@
 /** Leaving the cluster: the services move away, all members record the departure, and only then the node goes. */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
@@ -37,7 +37,7 @@ export interface Departure {
   /** Whether this node stays for now, and leaves as soon as it can. */
   readonly postponed: boolean;
   /** Waits of this node and others before they leave. */
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
   /** Members that are leaving. */
   leavers(): ReadonlySet<NodeId>;
   /** Members that stay for now, and leave as soon as they can. */

@@ -1,6 +1,5 @@
 /** Monitors of this node beside its duties: peers, links, health checks, and fence devices that it may need. */
 
-import type { Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
@@ -44,7 +43,8 @@ import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { isToldNow, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
-import { plain, toldByOthers, untold } from '#src/cluster/status/warnings.ts';
+import { toldByOthers, untold } from '#src/cluster/status/warnings.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-look.ts';
@@ -72,7 +72,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** What this node has found wrong with itself: the other members are told. */
-  readonly ownWarnings: () => readonly Warning[];
+  readonly ownWarnings: () => readonly Condition[];
   readonly strays: NodeStrays;
   readonly events: EventLog;
   readonly redact: HealthWatchDeps['redact'];
@@ -88,7 +88,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   /** Call it when something else speaks against services here than before. */
   readinessChanged(): void;
   /** Standing warnings, without those about fence devices. */
-  warnings(): readonly Warning[];
+  warnings(): readonly Condition[];
   /** See OwnWarnings. */
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly devices: OwnDevices;
@@ -297,7 +297,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   });
 
   /** What the other members have found wrong with themselves. */
-  function told(): readonly Warning[] {
+  function told(): readonly Condition[] {
     const view = deps.membership().agreement.activeView;
     return toldByOthers({ config: config(), self, view, ledger: ledger() });
   }
@@ -402,7 +402,7 @@ export function createWatches(deps: WatchesDeps): Watches {
         wall: clock.wall(),
       }),
       ...untold(restarts.warnings(), told()),
-      ...notifier.warnings().map(plain),
+      ...notifier.warnings(),
     ],
     sinceOf: own.sinceOf,
     devices: {

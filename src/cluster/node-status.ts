@@ -1,10 +1,10 @@
 /** Collects the status of a running node from its parts. status/builder.ts builds the document. */
-import type { DegradedStatus, StatusDocument, Wait, Warning } from '#src/api/types/status.ts';
+import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { buildStatus } from '#src/cluster/status/builder.ts';
 import { timingStatus } from '#src/cluster/status/timing.ts';
-import { plain } from '#src/cluster/status/warnings.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
@@ -16,9 +16,9 @@ export interface NodeState {
   readonly startedAt: Millis;
   /** When its last view ended, monotonic ms; undefined before the first one has. */
   readonly viewEndedAt: Millis | undefined;
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly Condition[];
   /** Operators' commands that are not done yet. */
-  readonly commands: readonly Wait[];
+  readonly commands: readonly Condition[];
 }
 
 export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
@@ -28,7 +28,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   const { agreement, waiting } = membership;
   const view = agreement.activeView;
   const wallOf = (at: Millis): Millis => clock.wall() - (clock.now() - at);
-  const { lockspaces, waits: lockspaceWaits } = parts.lockspaces.shown();
+  const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const document = buildStatus({
     version: node.version,
     config,
@@ -77,10 +77,10 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     warnings: [
       ...state.warnings,
       ...parts.watches.warnings(),
-      ...parts.quorum.warnings().map(plain),
+      ...parts.quorum.warnings(),
       ...parts.configManager.warnings(),
       ...parts.drbd.warnings(),
-      ...parts.lockspaces.warnings().map(plain),
+      ...parts.lockspaces.warnings(),
     ],
     holds: config.nodes.flatMap(({ id }) => {
       const hold = membership.held(id);

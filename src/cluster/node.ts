@@ -4,7 +4,7 @@
  */
 
 import type { ClusterControl } from '#src/api/operations.ts';
-import type { StatusDocument, Warning } from '#src/api/types/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { CommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import { createForwardedCommands, type ForwardedCommands } from '#src/cluster/commands/forwarded.ts';
@@ -16,6 +16,7 @@ import type { GuestManager } from '#src/cluster/guests/manager.ts';
 import type { ReportDesk } from '#src/cluster/report/desk.ts';
 import { explainService } from '#src/cluster/status/explain.ts';
 import { answerWhy } from '#src/cluster/status/why.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
@@ -29,7 +30,6 @@ import type { NodeDoctor } from './node-doctor.ts';
 import { nodeStatus } from './node-status.ts';
 import type { NodeParts } from './parts.ts';
 import { coordinate } from './start-coordinator.ts';
-import { plain } from './status/warnings.ts';
 import { wireParts } from './wiring.ts';
 
 export class Node implements ClusterControl {
@@ -45,7 +45,7 @@ export class Node implements ClusterControl {
   #ledgerBeforeDoubt: Ledger | undefined;
   /** Merged reports of the view being formed. */
   #merged: Merged = { ledger: new Map(), doubts: [], before: new Map() };
-  readonly #warnings = new Map<string, Warning>();
+  readonly #warnings = new Map<string, Condition>();
   #startedAt: Millis = 0;
   #viewEndedAt: Millis | undefined;
 
@@ -124,16 +124,16 @@ export class Node implements ClusterControl {
   }
 
   /** A standing warning for status; undefined ends it. */
-  warn(about: string, warning: string | Warning | undefined): void {
+  warn(about: string, warning: Condition | undefined): void {
     if (warning === undefined) this.#warnings.delete(about);
-    else this.#warnings.set(about, typeof warning === 'string' ? plain(warning) : warning);
+    else this.#warnings.set(about, warning);
   }
 
   status(): StatusDocument {
     return nodeStatus(this.#parts, {
       coordinator: this.#coordinator,
       commands: [this.#serviceCommands, this.#forwarded, this.guests].flatMap((one) => one?.waits() ?? []),
-      warnings: [...this.#warnings.values(), ...this.#parts.local.warnings().map(plain)],
+      warnings: [...this.#warnings.values(), ...this.#parts.local.warnings()],
       startedAt: this.#startedAt,
       viewEndedAt: this.#viewEndedAt,
     });

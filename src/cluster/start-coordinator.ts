@@ -113,7 +113,7 @@ export function coordinate(
         nodeName: parts.nodeName,
         keepalive: config().heartbeat.keepalive,
         offFor: parts.fenceTimes.offFor,
-      }),
+      })?.text,
     clock: ports.clock,
     emit: parts.emit,
   });

@@ -1,5 +1,7 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
-import type { StatusDocument, Warning } from '#src/api/types/status.ts';
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
@@ -58,8 +60,8 @@ export interface NodeHooks {
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
   readonly forwarded: ClusterRpcDeps['command'];
   readonly status: () => StatusDocument;
-  readonly warn: (about: string, warning: string | Warning | undefined) => void;
-  readonly warnings: () => Iterable<Warning>;
+  readonly warn: (about: string, warning: Condition | undefined) => void;
+  readonly warnings: () => Iterable<Condition>;
 }
 
 export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {

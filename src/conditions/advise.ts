@@ -26,6 +26,12 @@ export function joined(all: readonly Advice[], between: string): Advice {
   };
 }
 
+export const ALTERNATIVE = '; or, ';
+
+export function alternatives(all: readonly Advice[]): Advice {
+  return joined(all, ALTERNATIVE);
+}
+
 /** Advice as fields of a command's result. */
 export function messageOf({ text, steps }: Advice): {
   readonly message: string;

@@ -20,6 +20,15 @@ export type StepCondition =
   /** Something outside of Picket is repaired; in words that follow `when`. */
   | { readonly kind: 'repaired'; readonly what: string };
 
+/** A command to run on a particular node. */
+export function run(on: string, ...command: readonly string[]): Step {
+  return { command, on };
+}
+
+export function whenRepaired(what: string, step: Step): Step {
+  return { ...step, condition: { kind: 'repaired', what } };
+}
+
 /** What a person has to see to before the command is right: `when you have made sure that n2 is off`. */
 export function conditionText(condition: StepCondition): string {
   switch (condition.kind) {

@@ -67,3 +67,47 @@ export interface Ending extends Advice {
   /** The text is an instruction to the operator, not an event. */
   readonly manual?: true;
 }
+
+/** An entry of the catalog. The parameter of `render` declares the facts that the code requires. */
+export interface Definition extends Pick<Condition, 'severity' | 'area'> {
+  /** One sentence for the reference. */
+  readonly meaning: string;
+  readonly render: (facts: never) => Wording;
+}
+
+export interface Wording {
+  readonly summary: string | Advice;
+  /** Appended to the summary, so it starts with its own punctuation. */
+  readonly remedy?: Advice;
+  readonly action?: Step;
+  /** Empty alternatives are dropped. */
+  readonly ends?: readonly (string | Ending)[];
+}
+
+/** Facts that are strings. */
+export type Named<Name extends string> = Readonly<Record<Name, string>>;
+
+/** The fields of the status that present the conditions as text. */
+export interface TextFields {
+  readonly waits: readonly Wait[];
+  readonly warnings: readonly string[];
+  readonly advice?: readonly AdvisedWarning[];
+}
+
+export interface Wait {
+  readonly what: string;
+  readonly service?: string;
+  readonly since: Millis;
+  readonly until: Millis | null;
+  readonly retries?: true;
+  readonly ends: string;
+  readonly steps?: readonly Step[];
+}
+
+export interface AdvisedWarning {
+  readonly warning: string;
+  readonly steps: readonly Step[];
+  readonly node?: string;
+  readonly deviceFault?: string;
+  readonly since?: Millis;
+}

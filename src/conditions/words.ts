@@ -15,3 +15,8 @@ export function firstOf(names: readonly string[], most: number): string {
 export function times(count: number): string {
   return count === 1 ? 'once' : count === 2 ? 'twice' : `${count} times`;
 }
+
+/** ` by root`, or nothing if the operator is unknown. */
+export function by(who: string): string {
+  return who === '' ? '' : ` by ${who}`;
+}

@@ -1,10 +1,12 @@
 /** Runs the daemon on a simulated host: what src/apps/daemon/run.ts does, over simulated ports. */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { Node } from '#src/cluster/node.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Clock, Log, Millis, Watchdogs } from '#src/host/ports.ts';
@@ -123,7 +125,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     reboot: parts.reboot,
     configuration,
   });
-  node.warn('ledger', problem);
+  if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   made(node);
   await node.start();
   keepHouse(clock, () => void folder.layBallast().catch(() => undefined));

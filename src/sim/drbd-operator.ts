@@ -1,4 +1,5 @@
 /** An operator who chooses a copy of a DRBD device, and who later resolves the resulting split brain. */
+import { hasCode } from '#src/conditions/catalog.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { applyChoice, type Device, isSplit } from './drbd-device.ts';
 import { drbdadm } from './drbd-tools.ts';
@@ -25,13 +26,15 @@ export function resolveSplitBrains(world: World, node: number): boolean {
     (device) => isSplit(device) && device.sides.every(({ up, discardMine }) => up && !discardMine),
   );
   if (split.length === 0 || daemon === undefined || still) return false;
-  const { warnings, advice = [] } = daemon.status();
+  const { conditions = [] } = daemon.status();
   let found = false;
   for (const device of split) {
-    const isAbout = (text: string): boolean => text.startsWith(`DRBD ${device.name} has a split brain`);
+    const warning = conditions.find(
+      (one) => hasCode(one, 'drbd.split-brain') && one.resource === device.name,
+    );
     // After a fence device has lied, Picket cannot know which copies were written.
-    if (!device.excused && !warnings.some(isAbout)) continue;
-    const proposed = advice.find(({ warning }) => isAbout(warning))?.steps ?? [];
+    if (!device.excused && warning === undefined) continue;
+    const proposed = warning?.steps ?? [];
     void run(world, device, proposed.length > 0 && !device.excused ? proposed : ownSteps(world, device));
     found = true;
   }

@@ -3,10 +3,14 @@
  * enabled service that has an eligible node must run exactly once, without an operator. Services that need one (S7) are
  * cleaned up by one afterwards. An operator also resolves each DRBD split brain that status reports.
  */
+
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import type { ServiceStatus } from '#src/api/types/status.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
+import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
 import { MOST_BOOT_MS } from './host.ts';
@@ -211,22 +215,32 @@ function wrongWith(
 }
 
 /** The service does not run because of its relations to others, and the status says so. */
-function isKeptOff({ config, hosts }: World, id: string): boolean {
+function isKeptOff(world: World, id: string): boolean {
+  const { config } = world;
   const service = config.services.find((one) => one.id === id);
   if (service === undefined) return false;
   const { depend, keepApart, keepTogether, needs } = service;
   const wants =
     depend.length > 0 || keepApart !== undefined || keepTogether !== undefined || needs.length > 0;
   if (!wants && config.services.every(({ exclusive }) => exclusive !== 1)) return false;
-  const waits = hosts.flatMap(({ daemon }) => daemon?.status().waits ?? []);
-  return waits.some(({ what }) => what.startsWith(`${id} waits for `));
+  return isReported(world, id, 'service.no-node', 'service.dependency-off');
+}
+
+function isReported({ hosts }: World, service: string, ...codes: readonly Code[]): boolean {
+  const conditions = hosts.flatMap(({ daemon }) => daemon?.status().conditions ?? []);
+  return conditions.some((one) => one.service === service && hasCode(one, ...codes));
 }
 
 /** The service has to stop, but waits for a service that is frozen or has to be cleaned up, and the status says so. */
-function waitsForOperator({ hosts }: World, id: string, phase: 'L1' | 'freed'): boolean {
-  const waits = hosts.flatMap(({ daemon }) => daemon?.status().waits ?? []);
-  const wayOut = phase === 'L1' ? /: picket thaw |: clean up, / : /: picket thaw /;
-  return waits.some(({ what }) => what.startsWith(`${id} stops after `) && wayOut.test(what));
+function waitsForOperator(world: World, id: string, phase: 'L1' | 'freed'): boolean {
+  const own = entryOf(world, id);
+  const nodes = own === undefined ? [] : mayRunOn(own);
+  const isBlocked = dependentsOf(world.config.services, id).some((dependent) => {
+    const entry = entryOf(world, dependent);
+    if (entry === undefined || !mayRunOn(entry).some((node) => nodes.includes(node))) return false;
+    return entry.frozen || (phase === 'L1' && NEEDS_OPERATOR.has(entry.state));
+  });
+  return isBlocked && isReported(world, id, 'service.stop-delayed');
 }
 
 /** The failover domain of the service is restricted, and empty. */

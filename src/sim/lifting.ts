@@ -3,9 +3,11 @@
  * that everything can run. A node that stays out although the devices were used less often than the limit of the loop
  * gets no help: L1 reports then.
  */
+
 import type { RestrictCommand } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import type { World } from './world-type.ts';
 
 /**
@@ -23,12 +25,10 @@ export function liftDirectives(world: World): void {
   letIn(world);
 }
 
-const ADVISED_FENCE = /picket fence (\S+) --reboot/g;
-
 /** After its reset was canceled, a withdrawn node blocks a file system on older kernels until an operator fences it. */
-function fenceWithdrawn(world: World, { waits, nodes }: StatusDocument): void {
-  for (const { ends } of waits.filter(({ what }) => what.includes('GFS2 has withdrawn'))) {
-    for (const [, name] of ends.matchAll(ADVISED_FENCE)) {
+function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument): void {
+  for (const wait of conditions.filter((one) => hasCode(one, 'lockspace.needs-fence'))) {
+    for (const name of wait.nodes ?? []) {
       const target = nodes.find((one) => one.name === name && one.reboot === undefined);
       const other = nodes.find((one) => one.name !== name && one.standing === 'member');
       if (target === undefined || other === undefined) continue;
@@ -48,16 +48,14 @@ function standing({ locked, maintenance, nodes }: StatusDocument): readonly Rest
   ];
 }
 
-const STAYS_OUT = /^(\S+) stays out: it and (\S+) have fenced each other/;
-
 /** Lets in nodes that stay out after a real fence loop; true if there was one. */
 export function letIn({ hosts, power, config }: World): boolean {
   let said = false;
   for (const { still, daemon } of hosts) {
     if (still || daemon === undefined) continue;
-    for (const { what } of daemon.status().waits) {
-      const [, node, other] = STAYS_OUT.exec(what) ?? [];
-      if (node === undefined) continue;
+    for (const wait of daemon.status().conditions ?? []) {
+      const { node, nodes: [other] = [] } = wait;
+      if (!hasCode(wait, 'fence.loop') || node === undefined) continue;
       const shots = power.shots.filter(
         (shot) => /^(off|reboot) /.test(shot) && [node, other].some((name) => shot.endsWith(` ${name}`)),
       );

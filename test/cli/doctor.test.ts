@@ -1,7 +1,9 @@
 /** `picket doctor`: what is wrong stands on top with one command that can be typed, what is well in one line an area. */
+
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
@@ -222,6 +224,39 @@ describe('the cluster', () => {
     expect(shown(found).filter((line) => line.includes('use ipmi_n02: wrong password | '))).toHaveLength(1);
   });
 
+  test.each(['service:web', 'service:shipping', 'service:ledger'])(
+    'a degraded resource of %s is filed under services',
+    (id) => {
+      const conditions = [
+        condition('resource.degraded', { service: id, resource: 'drbd:r0', cause: 'no peer' }),
+      ];
+      const released = healthy({ ...CALM, ...textFields(conditions) });
+      for (const status of [{ ...released, conditions }, released])
+        expect(clusterFindings(status, [status])).toMatchObject([
+          { area: 'services', steps: [picket('status')] },
+        ]);
+    },
+  );
+
+  test('a condition is classified by its code, whatever its text, and is reported once', () => {
+    const facts = { node: 'node1', path: '/etc/c.xml', applied: 'version 6', version: 7, hasView: true };
+    const own = { ...condition('config.file-newer', facts), text: 'link to the witness: DRBD fence' };
+    const lock = condition('cluster.locked', { who: 'root', since: NOW });
+    const here = healthy({ ...CALM, conditions: [lock, own] });
+    const conditions = [
+      { ...lock, text: 'reworded' },
+      { ...own, reportedBy: 'node1' },
+    ];
+    expect(clusterFindings(here, [here, healthy({ ...CALM, node: 'node2', conditions })])).toMatchObject([
+      { area: 'services', severity: 'warning', steps: [picket('unlock')] },
+      {
+        area: 'cluster.xml',
+        severity: 'error',
+        steps: [{ ...picket('config', 'diff', '/etc/c.xml'), on: 'node1' }],
+      },
+    ]);
+  });
+
   test('a node that is away', () => {
     const away = node(2, { standing: 'fenced', peer: 'dead', why: 'fenced by node1' });
     const view = { ...healthy().view, members: ['node1'] } as NonNullable<StatusDocument['view']>;
@@ -390,7 +425,7 @@ describe('the cluster', () => {
     expect(judged(first, other)).toEqual([
       `error : ${wait.what} | picket enable web`,
       `warning node1: ${device(1, 2)} | picket fence node1 --test`,
-      `warning node1: ${device(2, 1)} | picket fence node2 --test`,
+      `warning node2: ${device(2, 1)} | picket fence node2 --test`,
     ]);
   });
 

@@ -1,7 +1,7 @@
 /** What stands beside a cause in `picket status` must not lead away from it. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { wayBack } from '#src/conditions/way-back.ts';
+import { wayBack } from '#src/conditions/remedies.ts';
 import { whyAway } from '#src/views/status/nodes.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { TONES } from '#src/views/web/tones.ts';

@@ -1,10 +1,12 @@
 /** Pages of docs/ with parts that are made from the sources: whose text stands between two marks. */
+import { waitTable, warningTable } from './conditions.ts';
 import { eventTables } from './events.ts';
 import { metricTable } from './metrics.ts';
 import { routeTable } from './routes.ts';
 
 /** What each page has made, by the name in its marks. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
+  'docs/conditions.md': { warnings: warningTable, waits: waitTable },
   'docs/events.md': { events: eventTables },
   'docs/monitoring.md': { metrics: metricTable },
   'docs/http-api.md': { routes: routeTable },

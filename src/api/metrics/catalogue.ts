@@ -38,6 +38,11 @@ export const METRICS = {
   status_timestamp_seconds: gauge("Time of this answer by this node's clock."),
   warnings: gauge('Standing warnings, see picket status.'),
   waits: gauge('Things that Picket waits for, see picket status.'),
+  conditions: gauge('Number of current warnings and waits with this [code](conditions.md).', {
+    code: null,
+    severity: ['error', 'warning', 'info'],
+    area: null,
+  }),
   locked: gauge('An operator has locked the cluster: nothing is started.'),
   maintenance: gauge('Maintenance by an operator: all services are left alone.'),
 

@@ -26,6 +26,19 @@ function daemonMetrics(status: StatusDocument): readonly Metric[] {
     metric('status_timestamp_seconds', [{ value: seconds(status.at) }]),
     metric('warnings', [{ value: status.warnings.length }]),
     metric('waits', [{ value: status.waits.length }]),
+    metric(
+      'conditions',
+      [
+        ...Map.groupBy(
+          status.conditions ?? [],
+          ({ code, severity, area }) => `${code} ${severity} ${area}`,
+        ).values(),
+      ].flatMap((same) =>
+        same
+          .slice(0, 1)
+          .map(({ code, severity, area }) => ({ labels: { code, severity, area }, value: same.length })),
+      ),
+    ),
     metric('locked', [{ value: status.locked !== undefined }]),
     metric('maintenance', [{ value: status.maintenance !== undefined }]),
   ];

@@ -1,6 +1,5 @@
 /** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
 import * as v from 'valibot';
-import type { Advice } from '#src/conditions/advise.ts';
 import type { Step as ProposedStep } from '#src/conditions/step.ts';
 import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
 import { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
@@ -90,12 +89,6 @@ export const AdvisedWarning = object({
   deviceFault: optional(text('Why the fence device does not work; a wait may report the same')),
   since: optional(time()),
 });
-
-/** A standing warning as the parts of a node give it. */
-export interface Warning extends Advice, Omit<AdvisedWarning, 'warning' | 'steps'> {
-  /** What it is about, where a node and its peers may both find it: its own word counts then. */
-  readonly subject?: string;
-}
 
 export type Percentiles = Infer<typeof Percentiles>;
 export const Percentiles = object({ count: integer(), p50: duration(), p99: duration(), max: duration() });
@@ -261,11 +254,6 @@ export const Wait = object({
   ends: text('The event or command that ends the wait'),
   steps: optional(steps),
 });
-
-/** The end of a wait, from one source for text and data. */
-export function endsWhen({ text, steps }: Advice): Pick<Wait, 'ends' | 'steps'> {
-  return { ends: text, ...(steps.length > 0 && { steps }) };
-}
 
 export type StatusDocument = Infer<typeof StatusDocument>;
 export const StatusDocument = object({

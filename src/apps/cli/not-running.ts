@@ -1,7 +1,7 @@
 /** Why no daemon runs here, as far as this host shows it. */
 
 import { ControlError } from '#src/api/client-error.ts';
-import { largeFiles } from '#src/conditions/large-files.ts';
+import { largeFiles } from '#src/conditions/remedies.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';

@@ -1,4 +1,5 @@
 /** The daemon's life: assemble the node, join, serve operators and systemd, and leave. */
+
 import { hostname } from 'node:os';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { keepLogsSmall } from '#src/agents/process-log.ts';
@@ -7,10 +8,10 @@ import { createUnitGuard } from '#src/agents/unit-guard.ts';
 import { serveControl } from '#src/api/server.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
-import { restartsText } from '#src/cluster/health/restart-watch.ts';
 import { Node } from '#src/cluster/node.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import { largeFiles } from '#src/conditions/large-files.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { largeFiles } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { type Scarcity, scarcity } from '#src/host/free-space.ts';
@@ -121,7 +122,7 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
     }),
     rereadKeys: () => rereadKeys(files, config),
   });
-  node.warn('ledger', problem);
+  if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   log.info({ version: VERSION, node: self.name, cluster: config.name, incarnation }, 'picketd starts');
 
   const writable = await serveControl({
@@ -135,7 +136,7 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
   const metrics = readMetricsAddress(options.metrics);
   if (typeof metrics === 'string') {
     // No reason for the daemon not to start: then its node would be fenced.
-    node.warn('metrics', metrics);
+    node.warn('metrics', condition('metrics.bad-address', { cause: metrics }));
     log.error({}, metrics);
   }
   const address = typeof metrics === 'string' ? undefined : metrics;
@@ -233,7 +234,7 @@ function keepHouse({ clock, notify, log }: Host, node: Node, folder: DurableFold
     const since = scantSince;
     node.warn(
       'disk',
-      since === undefined ? undefined : { ...diskWarning(node.status().node, folder, scant), since },
+      since === undefined ? undefined : diskWarning(node.status().node, folder, scant, since),
     );
     clock.after(STATUS_MS, () => void lookAtDisk());
   };
@@ -246,14 +247,18 @@ async function tellRestarts(host: Host, node: Node, name: string, state: string)
   const { unit } = await lookAtHost(host, state);
   if (unit === undefined || unit.restarts < OFTEN) return;
   const since = unit.since ?? host.clock.wall();
-  node.warn('restarts', { ...restartsText(name, unit.restarts), since });
+  node.warn('restarts', condition('daemon.restarting', { node: name, count: unit.restarts, since }));
   host.clock.after(STEADY_MS, () => node.warn('restarts', undefined));
 }
 
-function diskWarning(name: string, { path, full }: DurableFolder, scant: Scarcity | undefined): Advice {
-  const how = full || scant?.full === true ? 'full' : 'nearly full';
-  const find = { ...largeFiles(scant ?? { mount: path, large: 1 }), on: name };
-  return advise`the disk under ${path} is ${how}: make room on ${name}, or the node is fenced when it has to store something. What takes most of it, often the log of a service, is shown on ${name} by: ${find}`;
+function diskWarning(
+  node: string,
+  { path, full }: DurableFolder,
+  scant: Scarcity | undefined,
+  since: number,
+): Condition {
+  const find = largeFiles(scant ?? { mount: path, large: 1 });
+  return condition('disk.low', { node, path, isFull: full || scant?.full === true, find, since });
 }
 
 function statusLine(node: Node): string {

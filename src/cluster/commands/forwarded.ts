@@ -1,14 +1,15 @@
 /** Operators' commands that this node passed on to the coordinator and that are not answered yet, for its status. */
 
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
-import type { Wait } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { commandText } from './queue.ts';
 
 export interface ForwardedCommands {
   /** Lists the command in `waits` until `result` is there. */
   track(command: ServiceCommand, result: Promise<CommandResult>): Promise<CommandResult>;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
 }
 
 export function createForwardedCommands(clock: Clock): ForwardedCommands {
@@ -23,11 +24,8 @@ export function createForwardedCommands(clock: Clock): ForwardedCommands {
       return result;
     },
     waits: () =>
-      [...asked.values()].map(({ command, since }) => ({
-        what: `${commandText(command)} has been passed on to the coordinator`,
-        since,
-        until: null,
-        ends: 'the coordinator answers; picket status there says what it waits for',
-      })),
+      [...asked.values()].map(({ command, since }) =>
+        condition('command.forwarded', { command: commandText(command), since }),
+      ),
   };
 }

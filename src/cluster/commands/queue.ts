@@ -5,9 +5,10 @@
  */
 
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -25,7 +26,7 @@ export type Overruled = () => CommandResult | undefined;
 export interface CommandQueue {
   run(command: ServiceCommand): Promise<CommandResult>;
   /** The commands that are not done yet, oldest first. */
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
   /** Begins nothing more, as the view has ended. */
   stop(): void;
 }
@@ -104,7 +105,7 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
     },
     waits() {
       const all = [...lines].flatMap(([id, line]) => line.map((item) => describe(id, item, line, deps)));
-      return all.toSorted((a, b) => a.since - b.since);
+      return all.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
     },
     stop() {
       stopped = true;
@@ -133,18 +134,14 @@ function describe(
   { command, since, state: turn }: Item,
   line: readonly Item[],
   { entry, nodeName }: CommandQueueDeps,
-): Wait {
+): Condition {
   const now = entry(id);
   const where = now === undefined || now.owner === 0 ? '' : ` on ${nodeName(now.owner)}`;
   const state = now === undefined ? '' : `: ${id} is ${now.state}${where}`;
-  const said = commandText(command);
-  if (turn === 'begun') {
-    const end = endsWhen(endOf(id, command.verb));
-    return { what: `${said} is under way${state}`, since, until: null, ...end };
-  }
+  const facts = { command: commandText(command), state, since };
+  if (turn === 'begun') return condition('command.running', { ...facts, end: endOf(id, command.verb) });
   const [first] = line;
-  const ends = first === undefined ? 'it is its turn' : `${commandText(first.command)} is done`;
-  return { what: `${said} waits for its turn${state}`, since, until: null, ends };
+  return condition('command.queued', { ...facts, after: first && commandText(first.command) });
 }
 
 function endOf(id: string, verb: ServiceVerb): Advice {

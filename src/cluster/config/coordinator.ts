@@ -7,7 +7,6 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import {
   type Configuration,
   type ConfigurationSource,
@@ -18,6 +17,8 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -58,7 +59,7 @@ export interface ConfigCoordinator {
   /** Why nothing may be started anywhere now; undefined when starts are allowed. */
   startsBlocked(): string | undefined;
   /** Waits for an operator: the nodes' files differ, and only a person can say which one is right. */
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
   /** Why that service may not be started now; undefined when it may. */
   heldBack(service: string): string | undefined;
   /** Whether the service still runs with an older config version. */
@@ -376,9 +377,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     startsBlocked: () => comparing ?? localConfig.behind() ?? (begun ? undefined : toCompare()),
     waits() {
       if (undecided === undefined || comparing !== undecided.text) return [];
-      const { since, ...wayOut } = undecided;
-      const what = 'nothing is started before one cluster.xml is in force';
-      return [{ what, since, until: null, ...endsWhen(wayOut) }];
+      const { since, ...end } = undecided;
+      return [condition('config.conflict', { since, end })];
     },
     heldBack: (service) => rollout.heldBack(service),
     isChanging: (service) => record?.changing.some((change) => change.service === service) === true,

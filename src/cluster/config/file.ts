@@ -11,8 +11,8 @@ import {
   type ReadFile,
   shortDigest,
 } from '#src/cluster/base/configuration.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -37,7 +37,7 @@ export interface ConfigFile {
   follow(next: Configuration): Promise<void>;
   /** Writes the version in use over whatever is there; resolves with a problem as text. Never rejects. */
   replace(): Promise<string | undefined>;
-  warnings(): readonly Advice[];
+  warnings(): readonly Condition[];
 }
 
 export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
@@ -67,35 +67,18 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
     return there;
   }
 
-  function warning(): Advice | undefined {
+  function warning(): Condition | undefined {
     const current = deps.current();
-    const where = `${path} on ${nodeName}`;
-    const inForce = nameOf(current);
-    const push = { ...picket('config', 'push', path), on: nodeName };
-    const restore = { ...picket('config', 'restore', '--file'), on: nodeName };
-    if (file === undefined) {
-      const [first = 'it cannot be read'] = problems;
-      return advise`${where} is not used, ${inForce} is: ${first}. Correct it; or have it replaced, on ${nodeName}: ${restore}`;
-    }
+    const facts = { node: nodeName, path, applied: nameOf(current) };
+    if (file === undefined)
+      return condition('config.file-invalid', { ...facts, cause: problems[0] ?? 'it cannot be read' });
     if (file.digest === current.digest || nameFor(file).meaning === nameFor(current).meaning)
       return undefined;
     const { version } = file.config;
-    if (version > current.config.version && !deps.inView()) {
-      const restart = { ...picket('restart-daemon'), on: nodeName };
-      const condition = { kind: 'repaired', what: 'the nodes are together again' } as const;
-      return advise`${where} has version ${version}, but ${inForce} is in force until the nodes are together again: ${restart} takes up its nodes, links, times and passwords of fence devices now, ${{ ...push, condition }} all of it then`;
-    }
-    if (version > current.config.version) {
-      // Somebody may have left it half written.
-      const condition = { kind: 'repaired', what: 'its changes are complete' } as const;
-      return advise`${where} has version ${version}, but ${inForce} is in force. On ${nodeName}: ${{ ...push, condition }} puts it in force, ${restore} drops it`;
-    }
-    if (version < current.config.version)
-      return advise`${where} has the old version ${version}; ${inForce} is in force. On ${nodeName}: ${restore} replaces it`;
-    const condition = { kind: 'repaired', what: 'its config_version is raised' } as const;
-    const other = `${where} (${shortDigest(file.digest)}) differs from ${inForce}, which is in force`;
-    const diff = { ...picket('config', 'diff', path), on: nodeName };
-    return advise`${other}. On ${nodeName}: ${restore} replaces it (${diff} shows how they differ); or raise its config_version, then ${{ ...push, condition }}`;
+    if (version > current.config.version)
+      return condition('config.file-newer', { ...facts, version, hasView: deps.inView() });
+    if (version < current.config.version) return condition('config.file-older', { ...facts, version });
+    return condition('config.file-differs', { ...facts, digest: shortDigest(file.digest) });
   }
 
   return {
@@ -119,7 +102,7 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
       const found = warning();
       return [
         ...(found === undefined ? [] : [found]),
-        ...(writeProblem === undefined ? [] : [{ text: writeProblem, steps: [] }]),
+        ...(writeProblem === undefined ? [] : [condition('config.write-failed', { cause: writeProblem })]),
       ];
     },
   };

@@ -10,7 +10,6 @@ import type {
   ConfigPushCommand,
   ConfigPushResult,
 } from '#src/api/types/commands.ts';
-import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
@@ -19,7 +18,8 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
-import type { Advice } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
@@ -80,8 +80,8 @@ export interface ConfigManager extends HandlersOf<'config'> {
   readonly path: string;
   /** Removes the secrets of all configurations that this daemon has used from the output of a program. */
   readonly redact: Redactor['redact'];
-  waits(): readonly Wait[];
-  warnings(): readonly Advice[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -367,7 +367,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     ],
     warnings() {
       const behind = localConfig.behind();
-      return [...(behind === undefined ? [] : [{ text: behind, steps: [] }]), ...localConfig.warnings()];
+      return [
+        ...(behind === undefined ? [] : [condition('config.behind', { cause: behind })]),
+        ...localConfig.warnings(),
+      ];
     },
     stop() {
       localConfig.stop();

@@ -1,12 +1,14 @@
 /** Waits in `picket status` for services that still run with an older config version. Pure. */
 
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { type ChangingService, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { disableWhenClean, needsCleaning } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { toRun } from '#src/conditions/remedies.ts';
+import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -15,30 +17,31 @@ import { heldBy } from './held-back.ts';
 type Config = Pick<ClusterConfig, 'services' | 'nodes'>;
 
 /** `config`: the version in use. */
-export function configWaits(ledger: Ledger, config: Config): readonly Wait[] {
+export function configWaits(ledger: Ledger, config: Config): readonly Condition[] {
   const record = configRecord(ledger);
   if (record === undefined) return [];
-  return record.changing.map((change) => ({
-    what: `${change.service} ${DOES[change.what]} by version ${record.version} of cluster.xml`,
-    since: record.at,
-    until: null,
-    ...endsWhen(endOf(change, ledger, record.changing, config)),
-  }));
+  return record.changing.map((change) =>
+    condition('config.rollout', {
+      id: change.service,
+      change: change.what,
+      version: record.version,
+      since: record.at,
+      end: endOf(change, ledger, record.changing, config),
+    }),
+  );
 }
-
-const DOES = { added: 'is added', removed: 'is removed', changed: 'is changed' } as const;
 
 function endOf(
   { service, what, stops, leave }: ChangingService,
   ledger: Ledger,
   changing: readonly ChangingService[],
   { services, nodes }: Config,
-): Advice {
+): Ending {
   const entry = serviceEntry(ledger, service);
   if (entry !== undefined && needsCleaning(entry))
     return advise`you have cleaned up by hand and run: ${disableWhenClean(service, entry, nodes)}`;
   if (entry !== undefined && entry.owner !== 0 && isUnmanaged(ledger, service))
-    return advise`run: ${joined(handsOn(service, entry.frozen, ledger), '; ')}`;
+    return toRun(joined(handsOn(service, entry.frozen, ledger), '; '));
   const [lost] = lostAmong(nodes, ledger);
   if (lost !== undefined) return advise`${lost.name} is confirmed off`;
   if (what === 'added') return advise`all nodes have looked whether it runs`;

@@ -1,7 +1,8 @@
 /** Call of DRBD's fence-peer handler, as the controller keeps it: its state, waiting handlers, and status texts. */
 
 import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/commands.ts';
-import type { Wait, Warning } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
@@ -115,47 +116,41 @@ export function drbdWaits(
   calls: Iterable<DrbdCall>,
   self: string,
   peerOf: (call: DrbdCall) => string,
-): readonly Wait[] {
-  const groups = new Map<string, Wait & { readonly resources: string[] }>();
-  for (const call of calls) {
-    if (call.state === 'over' || (call.state === 'answered' && !call.frozen)) continue;
-    const { resource } = call.note;
-    const why = call.decision === undefined ? 'looking at it' : call.decision.why;
-    const state = call.frozen ? `frozen on ${self}` : `kept back on ${self}`;
-    const what = `${state} until ${peerOf(call)} is fenced: ${why}`;
+): readonly Condition[] {
+  const waiting = [...calls].filter(
+    ({ state, frozen }) => state !== 'over' && (state !== 'answered' || frozen),
+  );
+  const causeOf = ({ decision }: DrbdCall): string => decision?.why ?? 'looking at it';
+  const groups = Map.groupBy(waiting, (call) =>
+    [call.frozen, peerOf(call), causeOf(call).replaceAll(call.note.resource, '*')].join('\n'),
+  );
+  return [...groups.values()].flatMap((group) => {
+    const [call] = group;
+    if (call === undefined) return [];
     const isResuming = call.state === 'stuck' || call.state === 'pausing';
-    const ends = isResuming ? 'drbdadm resume-io succeeds' : call.decision?.ends || 'DRBD goes on';
-    const group = groups.get(generic(what, resource));
-    if (group === undefined)
-      groups.set(generic(what, resource), {
-        what,
-        since: call.since,
-        until: null,
-        ends,
-        resources: [resource],
-      });
-    else group.resources.push(resource);
-  }
-  return [...groups.values()].map(({ resources, what, ...wait }) => {
-    const verb = resources.length === 1 ? 'is' : 'are';
-    return { ...wait, what: `DRBD ${listed(resources)} ${verb} ${what}` };
+    return condition('drbd.suspended', {
+      node: self,
+      nodes: [peerOf(call)],
+      resources: group.map(({ note }) => note.resource),
+      isFrozen: call.frozen,
+      cause: causeOf(call),
+      end: isResuming ? 'drbdadm resume-io succeeds' : call.decision?.ends || 'DRBD goes on',
+      since: call.since,
+    });
   });
 }
 
-function generic(text: string, resource: string): string {
-  return text.replaceAll(resource, '*');
-}
-
-function listed(resources: readonly string[]): string {
-  const most = 5;
-  const shown = resources.slice(0, most).join(', ');
-  return resources.length <= most ? shown : `${shown} and ${resources.length - most} more`;
-}
-
-export function warningsOfCall(call: DrbdCall): readonly Warning[] {
-  if (call.state !== 'stuck') return [];
-  const { resource } = call.note;
-  const why = call.decision?.why ?? '';
-  const text = `DRBD ${resource} is still frozen though ${why}: ${call.resumeProblem}; mend that and run: drbdadm resume-io ${resource}`;
-  return [{ text, steps: [] }];
+export function warningsOfCall(
+  { state, note, decision, resumeProblem }: DrbdCall,
+  node: string,
+): readonly Condition[] {
+  if (state !== 'stuck') return [];
+  return [
+    condition('drbd.resume-failed', {
+      node,
+      resource: note.resource,
+      proof: decision?.why ?? '',
+      cause: resumeProblem,
+    }),
+  ];
 }

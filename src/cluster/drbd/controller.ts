@@ -8,11 +8,11 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdPeerHints, DrbdUseDataCommand } from '#src/api/types/commands.ts';
-import type { Wait, Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Drbd, DrbdResource, Files, Millis } from '#src/host/ports.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
@@ -77,8 +77,8 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   decided(command: unknown): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
-  waits(): readonly Wait[];
-  warnings(): readonly Warning[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -407,7 +407,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     decided: (command) => choice.decide(command as DrbdUseDataCommand),
     claimed: (claim) => claiming.heard(claim),
     waits: () => drbdWaits(calls.values(), deps.self.name, nameOf),
-    warnings: () => [...[...calls.values()].flatMap(warningsOfCall), ...copies.warnings()],
+    warnings: () => [
+      ...[...calls.values()].flatMap((call) => warningsOfCall(call, deps.self.name)),
+      ...copies.warnings(),
+    ],
     // Handlers get no answer: they ask the next daemon.
     stop() {
       ending.abort();

@@ -5,8 +5,8 @@
 
 import type { ReplicaState } from '#src/agents/agent.ts';
 import type { CopyRecord, Divergence } from '#src/cluster/ledger/drbd-records.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import type { Step } from '#src/conditions/step.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** One node's copy of a resource. */
@@ -73,33 +73,27 @@ export function whyStale(copies: Copies): string | undefined {
 }
 
 /** Describes a split brain between two members, and how to resolve it; undefined if there is none. */
-export function splitBrain(copies: Copies): Advice | undefined {
+export function splitBrain(copies: Copies): Condition | undefined {
   const { resource, own, peers } = copies;
   const [first, second] = [own, ...peers]
     .filter((copy) => copy.memberBoot !== undefined && divergenceOf(copies, copy) !== undefined)
     .toSorted((a, b) => (a.node < b.node ? -1 : 1));
   if (first === undefined || second === undefined) return undefined;
-  const drbdadm = ({ node }: Copy, ...args: readonly string[]): Step => ({
-    command: ['drbdadm', ...args, resource],
-    on: node,
-  });
-  const discard = (copy: Copy): Advice =>
-    advise`${drbdadm(copy, 'secondary')}; ${drbdadm(copy, 'disconnect')}; ${drbdadm(copy, 'connect', '--discard-my-data')}`;
   const history = (copy: Copy): string => {
     const mark = divergenceOf(copies, copy);
     return mark?.chosenBy === undefined
       ? `${copy.node} has used its copy alone`
       : `${mark.chosenBy} chose the copy on ${copy.node} at ${timeText(mark.since)}`;
   };
-  const summary = `DRBD ${resource} has a split brain and is not replicated: ${history(first)}, and ${history(second)}`;
   const [kept, lost] = prevails(copies, first, second) ? [first, second] : [second, first];
-  // Unlike `connect`, `adjust` also succeeds on a node that is already trying to connect.
-  const reconnect = drbdadm(kept, 'adjust');
-  if (prevails(copies, kept, lost))
-    return advise`${summary}. To discard the copy on ${lost.node}, run on ${lost.node}: ${discard(lost)}. Then run on ${kept.node}: ${reconnect}`;
-  const { text } =
-    advise`${summary}. No service starts on either copy. Decide which copy to keep, and run on the other node: ${discard(lost)}. Then run on the node that you keep: ${reconnect}`;
-  return { text, steps: [] };
+  return condition('drbd.split-brain', {
+    resource,
+    nodes: [first.node, second.node],
+    cause: `${history(first)}, and ${history(second)}`,
+    kept: kept.node,
+    lost: lost.node,
+    isDecided: prevails(copies, kept, lost),
+  });
 }
 
 export function timeText(at: Millis): string {

@@ -1,9 +1,10 @@
 /** Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them. */
+
 import type { Unready } from '#src/agents/agent.ts';
-import type { Warning } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { ledgerInForce } from '#src/membership/ledger.ts';
@@ -35,7 +36,7 @@ export interface CopyTracker {
   choose(resource: string, who: string): Promise<boolean>;
   /** Withdraws the last decision for the resource, because it could not be executed. */
   withdraw(resource: string): void;
-  warnings(): readonly Warning[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 

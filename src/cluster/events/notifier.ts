@@ -9,7 +9,9 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalogue.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
 import { bodyOf, environmentOf, matches, type Notification, shownTarget } from './notification.ts';
@@ -30,7 +32,7 @@ export interface Notifier {
   /** Call this when cluster.xml has been reloaded. */
   reloaded(): void;
   /** Standing warnings: receivers that can't be reached. */
-  warnings(): readonly string[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -162,9 +164,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       [...receivers.values()].flatMap(({ config, problem, dropped }) =>
         problem === undefined
           ? []
-          : [
-              `notify ${shownTarget(config)} fails: ${problem}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not told`,
-            ],
+          : [condition('notify.failed', { target: shownTarget(config), cause: problem, dropped })],
       ),
     stop() {
       stopped = true;

@@ -5,11 +5,12 @@
 
 import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
-import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { FenceQuestion } from '#src/cluster/base/member-questions.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
@@ -38,7 +39,7 @@ export interface FenceTests {
   run(command: FenceTestCommand): Promise<FenceTestResult>;
   /** Answers a question of the coordinator. */
   answer(question: FenceQuestion, argument: unknown): Promise<object>;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
 }
 
 /** Time beyond the timeouts of the devices: a BMC is asked about itself for 50 s at most. */
@@ -46,7 +47,7 @@ const ASIDE_MS: Millis = 60_000;
 
 export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   const { clock } = deps.ports;
-  const running = new Set<Wait>();
+  const running = new Set<Condition>();
 
   function find(name: string): NodeConfig | undefined {
     return deps.config().nodes.find((node) => node.name === name);
@@ -137,13 +138,9 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     { who }: FenceTestCommand,
     work: Promise<FenceTestResult>,
   ): Promise<FenceTestResult> {
-    const asker = who === undefined ? '' : `, as ${who} asked`;
-    const wait: Wait = {
-      what: `testing whether ${node.name} could be fenced${asker}; nothing is switched`,
-      since: clock.wall(),
-      until: clock.wall() + deps.config().nodes.length * longest(node),
-      ends: 'every node has tried every device, or their timeouts are over',
-    };
+    const since = clock.wall();
+    const until = since + deps.config().nodes.length * longest(node);
+    const wait = condition('fence.testing', { node: node.name, who: who ?? '', since, until });
     running.add(wait);
     try {
       return await work;

@@ -4,9 +4,10 @@
  * or a majority works without it, and its disks must be left alone. When the view ends, its agents are cancelled.
  */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { HealthState } from '#src/cluster/ledger/health-records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -39,7 +40,7 @@ export interface UnfenceController {
   forbidsStart(): string | undefined;
   /** State for the coordinator; undefined without `<unfence>`, and before the first try. */
   state(): HealthState | undefined;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
   stop(): void;
 }
 
@@ -159,9 +160,15 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
     },
     waits() {
       if (isDone()) return [];
-      const what = `${deps.nodeName} gives itself back what its fence took (${listOf(deps.devices())}): ${progress()}`;
-      const ends = 'all devices of its <unfence> take "on"; no service starts on it before';
-      return [{ what, since: trouble?.since ?? began, until: null, ends }];
+      const since = trouble?.since ?? began;
+      return [
+        condition('fence.unfencing', {
+          node: deps.nodeName,
+          device: listOf(deps.devices()),
+          progress: progress(),
+          since,
+        }),
+      ];
     },
     stop() {
       stopped = true;

@@ -2,6 +2,9 @@
  * Finds a node that is recorded as off, and is heard all the same: its fence device or an operator was wrong. What was
  * started since may run twice, so nothing more is started, and everybody is told. Pure.
  */
+
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -36,14 +39,14 @@ export interface FalseFenceInput {
   readonly offFor: (node: NodeId) => Millis | undefined;
 }
 
-/** Alarm about such a node, in words; undefined when there is none. */
+/** Returns the warning about such a node; undefined when there is none. */
 export function findFalseFence({
   ledger,
   peers,
   nodeName,
   keepalive,
   offFor,
-}: FalseFenceInput): string | undefined {
+}: FalseFenceInput): Condition | undefined {
   // A node that was shot while it sent counts as heard for a deadtime. One whose device lies goes on sending.
   const isSilent = ({ id, silentFor = Infinity }: PeerView): boolean =>
     silentFor > MISSED_KEEPALIVES * keepalive && silentFor >= (offFor(id) ?? Infinity);
@@ -52,7 +55,6 @@ export function findFalseFence({
     return incarnation !== undefined && countsAsOff(ledger, { id: peer.id, incarnation }) && !isSilent(peer);
   });
   if (falselyFenced === undefined) return undefined;
-  const name = nodeName(falselyFenced.id);
   const { why } = nodeRecord(ledger, falselyFenced.id);
-  return `${name} is recorded as off (${why}), yet the same daemon is heard: nothing more is started; switch ${name} off by hand and check its fence device`;
+  return condition('fence.false-proof', { node: nodeName(falselyFenced.id), cause: why });
 }

@@ -4,10 +4,10 @@
  */
 
 import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { times } from '#src/conditions/words.ts';
 import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { times } from './status.ts';
 
 /** How long a fence counts. */
 export const LOOP_WINDOW_MS: Millis = 3_600_000;

@@ -3,11 +3,10 @@
  * view until an operator lets it in or an hour has passed. Members stay, and so does a node whose vote is needed.
  */
 
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
@@ -29,7 +28,7 @@ export interface LoopGuard {
   invite(node: NodeId, who: string): LetIn | undefined;
   /** Reports once, as coordinator, who stays out; call it when a peer or the ledger has changed. */
   follow(): void;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
 }
 
 export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
@@ -59,9 +58,10 @@ export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
     });
   }
 
-  function sentence(loop: FenceLoop): string {
-    const why = loopText(loop, loopLimit(deps.config()), nodeName);
-    return `${nodeName(loop.node)} stays out: ${why}`;
+  function waitOf(loop: FenceLoop): Condition {
+    const { node, other, since, until } = loop;
+    const cause = loopText(loop, loopLimit(deps.config()), nodeName);
+    return condition('fence.loop', { node: nodeName(node), nodes: [nodeName(other)], cause, since, until });
   }
 
   return {
@@ -79,18 +79,10 @@ export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
         if (told.get(loop.node) === loop.since) continue;
         told.set(loop.node, loop.since);
         const node = nodeName(loop.node);
-        const message = `${sentence(loop)}; find out why, then: picket online ${node}`;
+        const message = `${waitOf(loop).text}; find out why, then: picket online ${node}`;
         deps.emit({ name: 'node.stays-out', node, message });
       }
     },
-    waits: () =>
-      outside().map((loop) => ({
-        what: sentence(loop),
-        since: loop.since,
-        until: loop.until,
-        ...endsWhen(
-          advise`find out why, then: ${picket('online', nodeName(loop.node))}; without that it is let in when an hour has passed`,
-        ),
-      })),
+    waits: () => outside().map(waitOf),
   };
 }

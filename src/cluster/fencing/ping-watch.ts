@@ -1,13 +1,15 @@
 /** Tries the ping targets now and then, so that one that never answers is known before two nodes lose each other. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
 
 export interface PingWatch {
   start(): void;
-  warnings(): readonly string[];
+  warnings(): readonly Condition[];
   /** Targets that have answered, and did so until a moment ago as far as known. */
   answering(): readonly string[];
   stop(): void;
@@ -28,7 +30,7 @@ export function pingTargets({ heartbeat, quorum }: ClusterConfig): readonly stri
 }
 
 export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps): PingWatch {
-  const failing = new Map<string, string>();
+  const failing = new Map<string, Condition>();
   /** When each target was first found silent after its last answer, monotonic ms; undefined while it answers. */
   const silentSince = new Map<string, Millis | undefined>();
   let timer: Cancel = () => {};
@@ -37,20 +39,17 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
   async function check(target: string): Promise<void> {
     const answer = await pingOnce(commands, target);
     if (stopped) return;
-    const problem = {
-      answers: undefined,
-      silent: `ping target ${target} does not answer`,
-      unknown: `ping can't be run here (is iputils-ping installed?): ping target ${target} has no say`,
-    }[answer];
+    const problem =
+      answer === 'answers' ? undefined : condition('ping.failed', { target, canPing: answer === 'silent' });
     if (answer === 'answers') silentSince.set(target, undefined);
     else if (silentSince.has(target)) silentSince.set(target, silentSince.get(target) ?? clock.now());
-    if (failing.get(target) === problem) return;
+    if (failing.get(target)?.text === problem?.text) return;
     if (problem === undefined) {
       failing.delete(target);
       emit({ name: 'ping.back', message: `ping target ${target} answers again` });
     } else {
       failing.set(target, problem);
-      emit({ name: 'ping.failed', message: problem });
+      emit({ name: 'ping.failed', message: problem.text });
     }
   }
 

@@ -5,12 +5,13 @@
  * if nobody has left it off on purpose.
  */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { Power } from '#src/fencing/power-look.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
@@ -43,7 +44,7 @@ export interface PowerUpDeps extends Pick<NodeContext, 'clock' | 'config' | 'emi
 export interface PowerUp {
   /** Begins to look for missing nodes. */
   start(): void;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
   /** Nodes that were powered on and may still be booting. */
   booting(): ReadonlySet<NodeId>;
   /** Missing nodes of which a fence device read on a moment ago, in words. */
@@ -156,26 +157,16 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     powered: () => powered,
     booting: () => new Set([...underWay.keys(), ...told.keys()].filter(isBooting)),
     waits() {
-      return missing().flatMap(({ id, name }): readonly Wait[] => {
+      return missing().flatMap(({ id, name }): readonly Condition[] => {
         const ordered = underWay.get(id);
-        if (ordered !== undefined) {
-          const what = `${name} is off, and is being powered on`;
-          return [{ what, since: ordered, until: null, ends: `${name} appears` }];
-        }
+        if (ordered !== undefined)
+          return [condition('power.starting', { node: name, isOn: false, since: ordered })];
         const word = told.get(id);
         if (word === undefined) return [];
         const { at: since, failure } = word;
-        if (failure !== undefined) {
-          const what = `${name} is off, and could not be powered on: ${failure}`;
-          return [{ what, since, until: null, ends: `its fence device does it, or you switch ${name} on` }];
-        }
-        const until = since + COMES_WITHIN;
-        if (isBooting(id))
-          return [
-            { what: `${name} was off, and has been powered on`, since, until, ends: `${name} appears` },
-          ];
-        const ends = `${name} appears: look at its console`;
-        return [{ what: `${name} was powered on, and has not come since`, since, until: null, ends }];
+        if (failure !== undefined) return [condition('power.failed', { node: name, cause: failure, since })];
+        if (!isBooting(id)) return [condition('power.overdue', { node: name, since })];
+        return [condition('power.starting', { node: name, isOn: true, since, until: since + COMES_WITHIN })];
       });
     },
     stop() {

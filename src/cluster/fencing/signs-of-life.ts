@@ -36,6 +36,16 @@ export interface SignOfLife {
   readonly what: string;
   /** Advice that brings the two nodes together; empty where they will find each other. */
   readonly wayOut: Advice;
+  /** The two parts of `wayOut`, if it ends with commands. */
+  readonly parts?: { readonly when: string; readonly how: Advice };
+  readonly hasOtherKey?: true;
+}
+
+type Remedy = Omit<SignOfLife, 'what'>;
+
+function remedy(when: string, on: string, commands: Advice | Step): Remedy {
+  const how = advise`on ${on}: ${commands}`;
+  return { wayOut: advise`${when}; ${how}`, parts: { when, how } };
 }
 
 export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
@@ -57,7 +67,7 @@ export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
     if (isApart && (peer.unheardFor ?? Infinity) >= deadtime)
       return {
         what: `${name} is alive: ${own} hears it, and it does not hear ${own}`,
-        wayOut: bothWays(self, id, config),
+        ...bothWays(self, id, config),
       };
     const silent = peer?.silentFor ?? 0;
     const more = `, and may count as off after ${Math.ceil((deadtime - silent) / 1_000)} s more of silence`;
@@ -73,10 +83,14 @@ export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
   if (peer?.unreadAs === 'other-name')
     return {
       what: `${name} is alive, but its cluster.xml gives the cluster another name than that of ${own}`,
-      wayOut: sameName(from, to, sight.configFile),
+      ...sameName(from, to, sight.configFile),
     };
   const file = peer?.unreadAs === 'other-key' ? 'another key file' : 'another key file or cluster name';
-  return { what: `${name} is alive, but has ${file} than ${own}`, wayOut: sameKey(from, to, sight) };
+  return {
+    what: `${name} is alive, but has ${file} than ${own}`,
+    ...sameKey(from, to, sight),
+    hasOtherKey: true,
+  };
 }
 
 /** What this node sees of one that it does not hear; empty while it knows nothing but the silence. */
@@ -156,14 +170,14 @@ export function mayConfirmDown(id: NodeId, sight: Sight): Step | undefined {
   return confirmDown(nameOf(id, sight.config));
 }
 
-function sameKey(from: string, to: string, { config, peers }: Sight): Advice {
+function sameKey(from: string, to: string, { config, peers }: Sight): Remedy {
   const isCertain = peers.some(({ unreadAs }) => unreadAs === 'other-key');
   const what = isCertain ? 'the same key file' : 'the same name in cluster.xml and the same key file';
-  return advise`both have ${what}; on ${to}: ${copied(config.heartbeat.auth, from, to)}`;
+  return remedy(`both have ${what}`, to, copied(config.heartbeat.auth, from, to));
 }
 
-function sameName(from: string, to: string, configFile = '/etc/picket/cluster.xml'): Advice {
-  return advise`both have the same name in cluster.xml; on ${to}: ${copied(configFile, from, to)}`;
+function sameName(from: string, to: string, configFile = '/etc/picket/cluster.xml'): Remedy {
+  return remedy('both have the same name in cluster.xml', to, copied(configFile, from, to));
 }
 
 /** Takes a file from the other node, and starts the daemon again with it. */
@@ -174,13 +188,13 @@ function copied(file: string, from: string, to: string): Advice {
 }
 
 /** Mostly a firewall, or a switch that has learnt a wrong port. */
-function bothWays(self: NodeId, id: NodeId, config: Sight['config']): Advice {
+function bothWays(self: NodeId, id: NodeId, config: Sight['config']): Remedy {
   const [from = '', to = ''] = [self, id].map(
     (one) => config.nodes.find((node) => node.id === one)?.addresses[0]?.ip,
   );
   const ping = { command: ['ping', '-c', '3', '-I', from, to], on: nameOf(self, config) };
   const [a, b] = [nameOf(self, config), nameOf(id, config)];
-  return advise`packets pass from ${a} to ${b} as well: look at firewalls and the switch; on ${a}: ${ping}`;
+  return remedy(`packets pass from ${a} to ${b} as well: look at firewalls and the switch`, a, ping);
 }
 
 function nameOf(id: NodeId, { nodes }: Sight['config']): string {

@@ -6,7 +6,6 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
-import type { Wait } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
@@ -16,6 +15,8 @@ import {
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -47,7 +48,7 @@ export interface GuestCommandsDeps
 export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
   /** Answers another member, also about fences. Never rejects. */
   answer(question: GuestQuestion | FenceQuestion, argument: unknown): Promise<object>;
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
 }
 
 const LIST_WITHIN: Millis = 60_000;
@@ -55,7 +56,7 @@ const FIT_WITHIN: Millis = 180_000;
 
 export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   const { clock } = deps.ports;
-  const running = new Set<Wait>();
+  const running = new Set<Condition>();
 
   async function answerHere(question: GuestQuestion, argument: unknown): Promise<object> {
     switch (question) {
@@ -147,10 +148,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     };
   }
 
-  async function tracked<T>(what: string, work: Promise<T>): Promise<T> {
+  async function tracked<T>(
+    added: { readonly name: string; readonly who: string } | undefined,
+    work: Promise<T>,
+  ): Promise<T> {
     const since = clock.wall();
     const until = since + LIST_WITHIN + FIT_WITHIN;
-    const wait: Wait = { what, since, until, ends: 'every member has asked its libvirt' };
+    const wait = condition('guest.inspecting', { added, since, until });
     running.add(wait);
     try {
       return await work;
@@ -160,10 +164,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   return {
-    look: (names) => tracked('asking all nodes about their guests', lookAt(names)),
+    look: (names) => tracked(undefined, lookAt(names)),
     add: (command) =>
       tracked(
-        `finding out which nodes can run the guest ${command.name}, as ${command.who} asked`,
+        command,
         addGuestToCluster(
           {
             ...deps,

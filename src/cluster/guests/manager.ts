@@ -1,7 +1,6 @@
 /** Everything about guests on one node: operators' commands, the guard for libvirt's hook, shared definitions. */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { Warning } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
   DEFINITION_QUESTION,
@@ -14,6 +13,7 @@ import {
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { guestName, isGuestKey, nextGuestRecord, PARTS } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -37,7 +37,7 @@ export interface GuestManagerDeps extends Omit<GuestCommandsDeps, 'self' | 'agen
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
-  readonly warn: (about: string, warning: Warning | undefined) => void;
+  readonly warn: (about: string, warning: Condition | undefined) => void;
 }
 
 type StateQuestion =

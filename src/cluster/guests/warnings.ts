@@ -1,7 +1,9 @@
 /** Warns in status for as long as a guest would lose state, or could not start, if it moved. */
-import type { Warning } from '#src/api/types/status.ts';
+
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -19,7 +21,7 @@ import type { SynchronizerDeps } from './synchronizer.ts';
 
 export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
   /** Sets a standing warning of this node, or clears it. */
-  readonly warn: (about: string, warning: Warning | undefined) => void;
+  readonly warn: (about: string, warning: Condition | undefined) => void;
 }
 
 /** The check of a host starts several programs, so it is repeated rarely while it finds nothing. */
@@ -34,7 +36,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
   >();
   const waiting = new Map<string, Parameters<SynchronizerDeps['polled']>[1]>();
 
-  function show(guest: string, warnings: readonly Warning[]): void {
+  function show(guest: string, warnings: readonly Condition[]): void {
     const count = Math.max(shown.get(guest) ?? 0, warnings.length);
     for (let index = 0; index < count; index += 1) deps.warn(`guest ${guest} ${index}`, warnings[index]);
     shown.set(guest, warnings.length);
@@ -63,69 +65,57 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
   }
 
   /** What the guest would lack if it moved to this node. */
-  async function asStandby(context: SyncContext): Promise<readonly Warning[]> {
+  async function asStandby(context: SyncContext): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
     if (context.runsOn === undefined || !isEligible(deps.config(), context)) return [];
     const warnings = (await hostFindings(context)).map(({ severity, text, fix }) =>
-      plain(
-        `${guest} ${severity === 'error' ? 'cannot start' : 'would lose state'} on ${nodeName}: ${text}${fix === '' ? '' : `. To fix this, ${fix}`}`,
-      ),
+      condition('guest.host-unfit', {
+        guest,
+        node: nodeName,
+        cause: text,
+        fix,
+        canStart: severity !== 'error',
+      }),
     );
     const usage = usageRecord(context.ledger(), guest);
     if (usage === undefined || usage.consoles.length === 0 || context.hasFile) return warnings;
     const own = await definitionWithPasswords(context.virsh, guest);
     const guarded = own.kind === 'known' ? guardedConsoles(own.definition) : [];
     if (own.kind === 'silent' || usage.consoles.every((kind) => guarded.includes(kind))) return warnings;
-    const copy = `virsh dumpxml --inactive --security-info ${guest} | ssh ${nodeName} virsh define /dev/stdin`;
-    return [
-      ...warnings,
-      plain(`${guest} would start on ${nodeName} without its console password. Run on ${usage.by}: ${copy}`),
-    ];
+    return [...warnings, condition('guest.password-missing', { guest, node: nodeName, source: usage.by })];
   }
 
   /** What the guest would leave behind if it moved away from this node. */
-  async function asOwner(context: SyncContext, { local }: SyncResult): Promise<readonly Warning[]> {
+  async function asOwner(context: SyncContext, { local }: SyncResult): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
     const resource = guestsOf(deps.config()).get(guest)?.resource;
     if (local === undefined || resource === undefined) return [];
     if (local.live === undefined)
       return (await hasManagedSave(context.virsh, guest))
-        ? [
-            plain(
-              `${guest} has a managed save image on ${nodeName}, which Picket never resumes. To discard it, run: virsh managedsave-remove ${guest}`,
-            ),
-          ]
+        ? [condition('guest.managed-save', { guest, node: nodeName })]
         : [];
-    const texts: string[] = [];
+    const found: Condition[] = [];
     const file = await definitionFile(context.ports, resource);
     if (
       file !== undefined &&
       correctedFile(file.xml, local.definition, usageRecord(context.ledger(), guest)) !== undefined
     )
-      texts.push(
-        `${file.file} names outdated disk images, so Picket starts ${guest} from the current ones instead. Update the file to match: virsh domblklist ${guest}`,
-      );
-    const outdated = (await context.peers.outdated()).map(deps.nodeName).join(', ');
-    if (outdated !== '' && firmwarePaths(local.live).length > 0)
-      texts.push(
-        `The UEFI variables and TPM state of ${guest} cannot be copied to ${outdated}. Upgrade Picket there`,
-      );
-    return texts.map(plain);
+      found.push(condition('guest.file-outdated', { guest, path: file.file }));
+    const nodes = (await context.peers.outdated()).map(deps.nodeName);
+    if (nodes.length > 0 && firmwarePaths(local.live).length > 0)
+      found.push(condition('guest.peer-outdated', { guest, nodes }));
+    return found;
   }
 
-  async function find(context: SyncContext, result: SyncResult): Promise<readonly Warning[]> {
+  async function find(context: SyncContext, result: SyncResult): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
     const replaced = context.baselines.replacedPath(guest, 'definition');
     const conflict =
       (await context.ports.files.stat(replaced).catch(() => undefined)) === undefined
         ? []
-        : [
-            plain(
-              `A conflicting definition of ${guest} was not adopted, and is saved on ${nodeName} as ${replaced}. Repeat the changes that you need with virsh edit ${guest}, then delete that file`,
-            ),
-          ];
+        : [condition('guest.conflict', { guest, node: nodeName, path: replaced })];
     return [
-      ...result.problems.map((problem) => plain(`${guest} on ${nodeName}: ${problem}`)),
+      ...result.problems.map((cause) => condition('guest.sync-failed', { guest, node: nodeName, cause })),
       ...conflict,
       ...(await asOwner(context, result)),
       ...(await asStandby(context)),
@@ -148,10 +138,6 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     waiting.set(guest, round);
     if (isIdle) void drain();
   };
-}
-
-function plain(text: string): Warning {
-  return { text, steps: [] };
 }
 
 function isSelfContained({ services }: ClusterConfig, id: string): boolean {

@@ -1,13 +1,15 @@
 /** Compares the clocks of the other nodes with this one's, and remembers since when they differ. */
-import type { Warning } from '#src/api/types/status.ts';
+
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type ClockDifference, clockAdvice, clocksApart } from './standing.ts';
+import { type ClockDifference, clocksApart } from './standing.ts';
 
 export interface ClockWatch {
   start(): void;
-  warnings(): readonly Warning[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -41,7 +43,8 @@ export function createClockWatch(deps: {
     warnings: () =>
       look().map(({ node, ahead }) => {
         const found = clock.wall() - (clock.now() - (since.get(node) ?? clock.now()));
-        return { ...clockAdvice(nodeName(deps.self), nodeName(node), ahead), since: found };
+        const own = nodeName(deps.self);
+        return condition('clock.skew', { node: nodeName(node), nodes: [own], own, ahead, since: found });
       }),
     stop: () => timer(),
   };

@@ -3,7 +3,6 @@ import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Echo } from '#src/wire/types.ts';
-import type { LinkTrouble } from './link-advice.ts';
 
 export interface LinkFaultInput {
   readonly self: NodeId;
@@ -15,6 +14,21 @@ export interface LinkFaultInput {
   readonly unbound?: ReadonlyMap<number, string>;
   /** Whether this node's own interface has carrier on that link; undefined when it can't be told. */
   readonly carrier?: (link: number) => boolean | undefined;
+}
+
+export interface LinkTrouble {
+  /** The first pair of nodes that has the fault. */
+  readonly self: NodeId;
+  readonly peer: NodeId;
+  /** The ends of all pairs that are down. */
+  readonly ends: readonly NodeId[];
+  /** Nodes whose interface has no carrier. */
+  readonly unplugged: readonly NodeId[];
+  /** This node can't use its own address. */
+  readonly unbound: boolean;
+  /** Heartbeats pass, but longer packets do not. */
+  readonly narrow: boolean;
+  readonly oneWay: boolean;
 }
 
 export interface LinkFault {
@@ -64,9 +78,11 @@ function troubleOn(link: number, pairs: readonly Pair[] = [], input: LinkFaultIn
   return {
     self: a,
     peer: b,
+    ends,
     unplugged: ends.filter((id) => hasNoCarrier(link, id, input)),
     unbound: input.unbound?.has(link) === true,
     narrow: down.length === 0,
+    oneWay: down.some(({ oneWay }) => oneWay !== undefined),
   };
 }
 

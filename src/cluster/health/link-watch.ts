@@ -1,13 +1,12 @@
 /** Tells of links that go down and come up, and names the fault, once it has lasted for two looks a keepalive apart. */
 
-import type { Warning } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { linkAdvice } from './link-advice.ts';
 import { type LinkFault, linkFaults } from './link-faults.ts';
 
 export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
@@ -26,7 +25,7 @@ export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
 export interface LinkWatch {
   start(): void;
   /** One for each link that has a fault. */
-  warnings(): readonly Warning[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -40,7 +39,7 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
   const up = new Map<NodeId, Map<string, Told<boolean>>>();
   const faults = new Map<string, Told<string>>();
   /** Of each link whose fault is reported. */
-  const warnings = new Map<string, Warning>();
+  const warnings = new Map<string, Condition>();
   /** Links whose fault was reported, and which have carried no heartbeats since. */
   const unproven = new Set<string>();
   let timer: Cancel = () => {};
@@ -64,11 +63,31 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
     return known;
   }
 
-  function warn({ link, text, trouble }: LinkFault): void {
-    const index = deps.links().indexOf(link);
-    const wayOut = linkAdvice(trouble, deps.nodeName, (id) => deps.address(id, index));
+  function conditionOf({ link, text, trouble }: LinkFault): Condition {
+    const { self, peer, ends, unplugged } = trouble;
+    const address = (id: NodeId): string => deps.address(id, deps.links().indexOf(link));
     const since = warnings.get(link)?.since ?? deps.clock.wall();
-    warnings.set(link, { ...advise`${text}. To mend it, ${wayOut}`, since });
+    const facts = { link, description: text, since, node: deps.nodeName(self) };
+    if (trouble.unbound) return condition('link.unbound', facts);
+    const nodes = [...new Set([self, peer, ...ends])].map(deps.nodeName);
+    const [first] = unplugged;
+    if (first !== undefined) {
+      const node = deps.nodeName(unplugged.at(-1) ?? first);
+      return condition('link.no-carrier', {
+        ...facts,
+        node,
+        nodes,
+        host: deps.nodeName(first),
+        address: address(first),
+      });
+    }
+    const code = trouble.narrow ? 'link.mtu' : trouble.oneWay ? 'link.one-way' : 'link.down';
+    return condition(code, { ...facts, nodes, from: address(self), to: address(peer) });
+  }
+
+  function warn(fault: LinkFault): void {
+    const { link, text } = fault;
+    warnings.set(link, conditionOf(fault));
     unproven.add(link);
     deps.emit({ name: 'link.fault', message: text, data: { link } });
   }

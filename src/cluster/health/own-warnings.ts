@@ -1,5 +1,5 @@
 /** Tells the other members what this node has found wrong with itself, once it has lasted for two looks. */
-import type { Warning } from '#src/api/types/status.ts';
+
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import {
   sameWarnings,
@@ -8,6 +8,7 @@ import {
   warningsOf,
   warningsRecord,
 } from '#src/cluster/ledger/warning-records.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -31,9 +32,9 @@ export function createOwnWarnings({
 }: Pick<PublisherDeps<WarningsRecord>, 'epoch' | 'tell' | 'clock'> & {
   readonly self: NodeId;
   readonly ledger: () => Ledger;
-  readonly find: () => readonly Warning[];
+  readonly find: () => readonly Condition[];
   /** Warnings that the others have themselves: only their time is noted. */
-  readonly findMore: () => readonly Warning[];
+  readonly findMore: () => readonly Condition[];
 }): OwnWarnings {
   const since = new Map<string, Millis>();
   let seen: WarningsRecord | undefined;

@@ -1,14 +1,14 @@
 /** Daemons of other nodes that end and are started again and again: each start is a new incarnation of the same boot. */
 
-import type { Warning } from '#src/api/types/status.ts';
-import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 
 export interface RestartWatch {
   /** A new start of that node's daemon was heard. */
   started(node: NodeId, incarnation: Incarnation): void;
-  warnings(): readonly Warning[];
+  warnings(): readonly Condition[];
 }
 
 /** Starts that follow each other within this time belong together; so long the last one is told. */
@@ -42,15 +42,7 @@ export function createRestartWatch(
       [...all].flatMap(([node, { first, last, since, at }]) =>
         last - first < OFTEN || clock.wall() - at >= TOGETHER
           ? []
-          : [{ ...restartsText(nodeName(node), last - first), since, node: nodeName(node) }],
+          : [condition('daemon.restarting', { node: nodeName(node), count: last - first, since })],
       ),
   };
-}
-
-/** The same words wherever it is noticed: on that node itself, or on another one. */
-export function restartsText(node: string, times: number): Pick<Warning, 'text' | 'steps' | 'subject'> {
-  // Not only its own unit: whoever kills it writes elsewhere.
-  const log = { command: ['journalctl', '-n', '200'], on: node };
-  const said = advise`picketd of ${node} does not stay up: it has ended ${times} times and was started again. Why, on ${node}: ${log}`;
-  return { ...said, subject: `restarts of ${node}` };
 }

@@ -1,10 +1,7 @@
 /** Warnings about other nodes that follow from what their heartbeats say: clocks that differ, hosts that stood still. Pure. */
 
-import type { Warning } from '#src/api/types/status.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
-import type { Step } from '#src/conditions/step.ts';
-import { took } from '#src/config/lengths-of-time.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView, StoodStill } from '#src/membership/peer-view.ts';
@@ -30,15 +27,6 @@ export function clocksApart(peers: readonly PeerView[], wall: Millis): readonly 
   });
 }
 
-/** Nobody can tell which of two clocks is right; an NTP service on both does no harm. */
-export function clockAdvice(own: string, peer: string, ahead: Millis): Advice {
-  const sync = (on: string): Step => ({ command: ['timedatectl', 'set-ntp', 'true'], on });
-  const what = `the clock of ${peer} is ${took(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} that of ${own}`;
-  const { text } =
-    advise`${what}: times in logs and in status differ. Have both set by NTP, on ${own} and on ${peer}: ${sync(own)}`;
-  return { text, steps: [sync(own), sync(peer)] };
-}
-
 export interface StandstillInput {
   readonly names: (id: NodeId) => string;
   readonly self: NodeId;
@@ -55,16 +43,13 @@ export function standstills({
   peers,
   deadtime,
   wall,
-}: StandstillInput): readonly Warning[] {
+}: StandstillInput): readonly Condition[] {
   const all = [{ id: self, stoodStill: own }, ...peers];
   return all
     .toSorted((a, b) => a.id - b.id)
     .flatMap(({ id, stoodStill }) => {
       if (stoodStill === undefined || stoodStill.ago > TOLD_MS) return [];
-      const name = names(id);
-      const how = `${name} stood still for ${took(stoodStill.for)}: its host, or only its daemon`;
-      const limit = `after ${took(deadtime)} (deadtime) without a sign of life it is fenced`;
-      const said = advise`${how}. It goes on, and nothing has to be done now; but ${limit}. If it happens again, look for load or swapping there; which deadtime would fit: ${picket('status', '--timing')}`;
-      return [{ ...said, since: wall - stoodStill.ago }];
+      const since = wall - stoodStill.ago;
+      return [condition('daemon.stalled', { node: names(id), ms: stoodStill.for, deadtime, since })];
     });
 }

@@ -3,13 +3,21 @@
  * node reads it there as well. Pure.
  */
 
-import type { Warning } from '#src/api/types/status.ts';
+import { legacySubject } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+
+/** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
+export interface StoredWarning
+  extends Pick<Condition, 'text' | 'steps' | 'since' | 'node' | 'summary' | 'action'> {
+  readonly code?: string;
+  readonly subject?: string;
+}
 
 /** Value of the record. */
 export interface WarningsRecord {
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly StoredWarning[];
 }
 
 /** The ledger must stay small, whatever a node finds. */
@@ -20,17 +28,24 @@ export function warningsKey(node: NodeId): string {
   return `warnings:${node}`;
 }
 
-export function warningsRecord(warnings: readonly Warning[]): WarningsRecord {
-  const told = warnings.slice(0, MOST).map(({ text, steps, since, subject }) => ({
-    text: text.slice(0, LONGEST),
-    steps,
-    ...(typeof since === 'number' && { since }),
-    ...(typeof subject === 'string' && { subject: subject.slice(0, LONGEST) }),
-  }));
-  return { warnings: told };
+export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
+  const stored = warnings
+    .slice(0, MOST)
+    .map(({ text, steps, since, subject, code, node, summary, action }) => ({
+      text: text.slice(0, LONGEST),
+      steps,
+      ...(typeof since === 'number' && { since }),
+      ...Object.fromEntries(
+        Object.entries({ subject: subject ?? legacySubject(code, node), code, node, summary }).flatMap(
+          ([name, value]) => (typeof value === 'string' ? [[name, value.slice(0, LONGEST)] as const] : []),
+        ),
+      ),
+      ...(isStep(action) && { action }),
+    }));
+  return { warnings: stored };
 }
 
-export function warningsOf(ledger: Ledger, node: NodeId): readonly Warning[] {
+export function warningsOf(ledger: Ledger, node: NodeId): readonly StoredWarning[] {
   return read(ledger.get(warningsKey(node))?.value)?.warnings ?? [];
 }
 
@@ -43,8 +58,12 @@ export function readWarnings(text: string): WarningsRecord | undefined {
   }
 }
 
-export function sameWarnings(a: readonly Warning[], b: readonly Warning[]): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
+/** Compares only the fields that every release stores, so that an older coordinator is not sent the same record forever. */
+export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarning[]): boolean {
+  const [first, second] = [a, b].map((all) =>
+    JSON.stringify(all.map(({ text, steps, since }) => [text, steps, since])),
+  );
+  return first === second;
 }
 
 /** Checks each field: another version may have written the record. */
@@ -53,7 +72,7 @@ function read(value: unknown): WarningsRecord | undefined {
   return Array.isArray(warnings) ? warningsRecord(warnings.filter(isWarning)) : undefined;
 }
 
-function isWarning(value: unknown): value is Warning {
+function isWarning(value: unknown): value is StoredWarning {
   const { text, steps } = (value ?? {}) as { readonly text?: unknown; readonly steps?: unknown };
   return typeof text === 'string' && Array.isArray(steps) && steps.every(isStep);
 }

@@ -4,8 +4,10 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import {
   type Cancel,
   type Files,
@@ -47,7 +49,7 @@ export interface LockspaceKeeper {
   names(): readonly string[];
   /** Whether this kernel may have any, also before that is known. */
   mayHaveAny(): boolean;
-  warnings(): readonly string[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -342,7 +344,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     isAwaited: () => state === 'on' && ([...events.values()].some(isPending) || withdrawn().length > 0),
     names,
     mayHaveAny: () => (isRead ? names().length > 0 : deps.isNeeded()),
-    warnings: () => (problem === undefined ? [] : [`lock manager: ${problem}`]),
+    warnings: () =>
+      problem === undefined ? [] : [condition('lockspace.manager-failed', { cause: problem })],
     stop() {
       state = 'over';
       unfollow();

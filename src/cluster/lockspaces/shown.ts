@@ -1,8 +1,9 @@
 /** What status shows of the lockspaces, by what the coordinator has seen of them on all members. Pure. */
 
 import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine } from '#src/conditions/step.ts';
+import { asWait, condition } from '#src/conditions/catalog.ts';
+import { legacyWait } from '#src/conditions/legacy.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LockspacePlan } from './plan.ts';
@@ -10,7 +11,10 @@ import type { LockspacePlan } from './plan.ts';
 /** As it also travels from the coordinator to the other members, in JSON. */
 export interface ShownLockspaces {
   readonly lockspaces: readonly LockspaceStatus[];
+  /** The conditions as text, for released members. */
   readonly waits: readonly Wait[];
+  /** Absent if there are none, and from a released coordinator. */
+  readonly conditions?: readonly Condition[];
 }
 
 export interface ShownInput {
@@ -30,18 +34,25 @@ export const NOTHING_SHOWN: ShownLockspaces = { lockspaces: [], waits: [] };
 
 export function showLockspaces(input: ShownInput): ShownLockspaces {
   const shown = input.plans.map((plan) => ({ plan, lockspace: showOne(plan, input) }));
+  const conditions = shown.flatMap(({ plan, lockspace }) =>
+    lockspace.waitsFor.length === 0 ? [] : [waitOf(lockspace, plan, input)],
+  );
   return {
     lockspaces: shown.map(({ lockspace }) => lockspace),
-    waits: shown.flatMap(({ plan, lockspace }) =>
-      lockspace.waitsFor.length === 0 ? [] : [waitOf(lockspace, plan, input)],
-    ),
+    waits: conditions.map(asWait),
+    ...(conditions.length > 0 && { conditions }),
   };
 }
 
 /** What a member was told; nothing when a later version says it in another way. */
 export function readShown(value: unknown): ShownLockspaces {
-  const { lockspaces, waits } = (value ?? {}) as Partial<ShownLockspaces>;
-  return Array.isArray(lockspaces) && Array.isArray(waits) ? { lockspaces, waits } : NOTHING_SHOWN;
+  const { lockspaces, waits, conditions } = (value ?? {}) as Partial<ShownLockspaces>;
+  if (!Array.isArray(lockspaces) || !Array.isArray(waits)) return NOTHING_SHOWN;
+  return {
+    lockspaces,
+    waits,
+    conditions: Array.isArray(conditions) ? conditions : waits.map((wait: Wait) => legacyWait(wait, [])),
+  };
 }
 
 function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
@@ -82,25 +93,18 @@ function whyBlocked(
   return undecided ?? 'its members change';
 }
 
-function waitOf(lockspace: LockspaceStatus, plan: LockspacePlan, { nodeName }: ShownInput): Wait {
-  const { name, since, why } = lockspace;
-  return {
-    what: `the lockspace ${name} is blocked: ${why}`,
-    since,
-    until: null,
-    ends: endOf(plan, nodeName),
-  };
-}
-
-function endOf(
+function waitOf(
+  { name: resource, since, why: cause }: LockspaceStatus,
   { waitsFor, evicted, withdrawn, cannotReplay }: LockspacePlan,
-  nodeName: ShownInput['nodeName'],
-): string {
-  if (cannotReplay.length > 0) {
-    const commands = withdrawn.map((node) => commandLine(picket('fence', nodeName(node), '--reboot')));
-    return `${withdrawn.map(nodeName).join(', ')} is fenced; to do that now, run ${commands.join(' and ')} on another node`;
-  }
-  return evicted.length > 0
-    ? `${evicted.map(nodeName).join(', ')} has been rebooted: the others went on without it`
-    : `${waitsFor.map(nodeName).join(', ')} is proven off, or answers`;
+  { nodeName }: ShownInput,
+): Condition {
+  const facts = { resource, since, cause };
+  if (cannotReplay.length > 0)
+    return condition('lockspace.needs-fence', { ...facts, nodes: withdrawn.map(nodeName) });
+  const areEvicted = evicted.length > 0;
+  return condition('lockspace.blocked', {
+    ...facts,
+    nodes: (areEvicted ? evicted : waitsFor).map(nodeName),
+    areEvicted,
+  });
 }

@@ -6,12 +6,13 @@
  * outlasted its fence would stay UpToDate next to a peer that has continued.
  */
 
-import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
+import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
 import type {
@@ -91,8 +92,8 @@ export interface QuorumController {
   /** Verdict on the active view. */
   now(): QuorumVerdict;
   witness(): WitnessStatus | undefined;
-  waits(): readonly Wait[];
-  warnings(): readonly string[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 

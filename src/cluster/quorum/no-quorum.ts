@@ -4,10 +4,11 @@
  * are stopped.
  */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { QUORUM_DISSOLVED } from '#src/cluster/base/rgmanager-messages.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
@@ -35,8 +36,8 @@ export interface NoQuorum {
   forbidsStart(): string | undefined;
   /** Whether services here must go, and still run: their stop failed, or the watchdog is to end them. */
   mustEnd(): boolean;
-  waits(): readonly Wait[];
-  warnings(): readonly string[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -238,14 +239,13 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
         freeze: 'the services here stay as they are, no other is started',
         'self-fence': 'the watchdog resets this node if it owns services',
       };
-      const what = `no quorum (${reason}): ${words[policy()]}`;
       const until = applied || policy() === 'freeze' ? null : wallOf(deadline);
-      return [{ what, since: wallOf(since), until, ends: 'enough nodes hear each other again' }];
+      return [
+        condition('quorum.lost', { cause: reason, effect: words[policy()], since: wallOf(since), until }),
+      ];
     },
     warnings: () =>
-      [...failures].map(
-        ([id, reason]) => `${id} could not be stopped without quorum, and may run here: ${reason}`,
-      ),
+      [...failures].map(([service, cause]) => condition('service.stop-failed', { service, cause })),
     stop() {
       ended = true;
       timer();

@@ -3,9 +3,11 @@
  * witness's, asks for that one in time, and tells when the verdict on the active view may have changed.
  */
 
-import type { Wait, WitnessStatus } from '#src/api/types/status.ts';
+import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Datagrams, Random } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
@@ -37,8 +39,8 @@ export interface QuorumWatch {
   useKeys(keys: ClusterKeys): void;
   /** Status of the witness; undefined without one in cluster.xml. */
   status(): WitnessStatus | undefined;
-  waits(): readonly Wait[];
-  warnings(): readonly string[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -62,7 +64,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       changed,
       sawEpoch: (number) => deps.membership().agreement.sawEpoch(number),
     });
-  const place = witness && `${witness.host} port ${witness.port}`;
+  const place = witness === undefined ? '' : `${witness.host} port ${witness.port}`;
 
   /** Verdict on a view of these members, with or without the witness's vote. */
   function count(members: readonly NodeId[], witnessed: boolean): QuorumVerdict {
@@ -127,7 +129,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     if (isSilent !== silent) {
       silent = isSilent;
       const message = silent
-        ? `the witness (${place}) does not answer: its vote is missing when nodes lose each other`
+        ? condition('witness.unreachable', { address: place }).text
         : `the witness (${place}) answers again`;
       deps.emit({ name: silent ? 'witness.silent' : 'witness.back', message });
     }
@@ -174,16 +176,21 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       if (wish === undefined) return [];
       const { reachable, holders, why } = client.state;
       const has = holders.length === 0 ? '' : ` (it is with ${holders.map(deps.nodeName).join(', ')})`;
-      const state = reachable ? `${why || 'asked for'}${has}` : 'it does not answer';
-      const what = `waiting for the vote of the witness (${place}): ${state}`;
-      const ends = reachable
-        ? 'the witness gives it to this side, or more nodes appear'
-        : 'the witness answers, or more nodes appear';
-      return [{ what, since: ports.clock.wall() - (ports.clock.now() - startedAt), until: null, ends }];
+      const since = ports.clock.wall() - (ports.clock.now() - startedAt);
+      const cause = reachable ? `${why || 'asked for'}${has}` : 'it does not answer';
+      return [
+        condition('witness.vote-pending', {
+          address: place,
+          isReachable: reachable,
+          cause,
+          nodes: holders.map(deps.nodeName),
+          since,
+        }),
+      ];
     },
     warnings() {
       if (!silent || twoNode) return [];
-      return [`the witness (${place}) does not answer: its vote is missing when nodes lose each other`];
+      return [condition('witness.unreachable', { address: place })];
     },
     stop: () => client?.stop(),
   };

@@ -14,7 +14,6 @@
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import {
@@ -25,6 +24,8 @@ import {
   watchdogKey,
   watchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import {
   type Cancel,
@@ -81,8 +82,8 @@ export interface WatchdogController {
   /** Stops the watchdog, as this node has given everything away and has left. */
   left(): Promise<void>;
   status(): WatchdogStatus | undefined;
-  waits(): readonly Wait[];
-  warnings(): readonly string[];
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
   /** Ends the feeding with the daemon: the watchdog goes on, and waits for the next one. */
   stop(): void;
 }
@@ -326,18 +327,19 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     waits() {
       if (state !== 'starving' || care === undefined) return [];
       const since = clock.wall() - (clock.now() - fedAt);
-      const what = `the watchdog resets this node: ${why}`;
-      const ends = 'a majority of the nodes hears this one again, or all that is up here has stopped';
-      return [{ what, since, until: since + care.timeout, ends }];
+      return [condition('watchdog.expiring', { cause: why, since, until: since + care.timeout })];
     },
     warnings() {
       const wanted = deps.config().watchdog;
-      const told: string[] = [];
-      if (state === 'shut') told.push(`the watchdog is not armed: ${why}`);
-      if (watchdog?.isFile === true) told.push(`the watchdog is a plain file: it resets nothing by itself`);
+      const told: Condition[] = [];
+      if (state === 'shut') told.push(condition('watchdog.not-armed', { cause: why }));
+      if (watchdog?.isFile === true) told.push(condition('watchdog.plain-file', {}));
       if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== care?.timeout)
         told.push(
-          `the watchdog resets this node after ${seconds(care?.timeout ?? 0)}, not ${seconds(wanted.timeout)}: it keeps its time until the host boots`,
+          condition('watchdog.timeout-differs', {
+            active: seconds(care?.timeout ?? 0),
+            configured: seconds(wanted.timeout),
+          }),
         );
       return told;
     },

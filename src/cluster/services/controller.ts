@@ -10,11 +10,11 @@
  * may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a crash.
  */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Restricts, Submit } from '#src/cluster/ledger/directive-effects.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -98,7 +98,7 @@ export interface ServiceController
   /** See NodeFacts.isChanging. */
   isChanging(service: string): boolean;
   /** See Relocation.waits. */
-  leaveWaits(): readonly Wait[];
+  leaveWaits(): readonly Condition[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   /** Services and the nodes where they run, as decided. */
   readonly index: ServiceIndex;

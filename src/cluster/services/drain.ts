@@ -7,8 +7,10 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { toRun } from '#src/conditions/remedies.ts';
+import type { Ending } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -43,7 +45,7 @@ export interface Stays {
   readonly service: string;
   readonly why: string;
   /** Condition under which the service can move, with the command where there is one. */
-  readonly ends: Advice;
+  readonly ends: Ending;
   /** The service has failed there, so a fence of the node frees it. Absent where an operator has frozen it. */
   readonly isFailed?: true;
 }
@@ -101,10 +103,10 @@ export function createDrain(deps: DrainDeps): Drain {
     const { id } = service;
     if (needsCleaning(entry)) {
       const cleanUp = disableWhenClean(id, entry, deps.config().nodes);
-      const plan = stays(entry.why, advise`run, when it is cleaned up: ${cleanUp}`);
+      const plan = stays(entry.why, { ...advise`run, when it is cleaned up: ${cleanUp}`, manual: true });
       return entry.state === 'failed' && !entry.frozen ? { ...plan, isFailed: true } : plan;
     }
-    if (entry.frozen) return stays(`frozen: picket thaw ${id}`, advise`run: ${picket('thaw', id)}`);
+    if (entry.frozen) return stays(`frozen: picket thaw ${id}`, toRun(picket('thaw', id)));
     if (entry.state !== 'started') return { kind: 'busy' };
     const pinned = frozenAbove(services.index, service.id);
     if (pinned !== undefined) return stays(pinned, advise`what depends on it can go, too`);
@@ -179,7 +181,7 @@ export function createDrain(deps: DrainDeps): Drain {
         const { kind: _, ...reason } = plan;
         staying.push({ service: service.id, ...reason });
       } else if (plan.kind === 'move' && blocked !== undefined)
-        staying.push({ service: service.id, why: blocked, ends: advise`run: ${unblock}` });
+        staying.push({ service: service.id, why: blocked, ends: toRun(unblock) });
       else if (plan.kind !== 'away') moving.push(service.id);
     }
     return { moving, stays: staying };
@@ -219,7 +221,7 @@ export function createDrain(deps: DrainDeps): Drain {
   };
 }
 
-function stays(why: string, ends: Advice): Extract<Plan, { kind: 'stays' }> {
+function stays(why: string, ends: Ending): Extract<Plan, { kind: 'stays' }> {
   return { kind: 'stays', why, ends };
 }
 

@@ -1,12 +1,14 @@
 /** Waits of leaving nodes, as every member sees them: services that have to stay or are still moving away. Pure. */
 
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { toRun } from '#src/conditions/remedies.ts';
+import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -20,7 +22,7 @@ type Known = Pick<ClusterConfig, 'services' | 'nodes'>;
 export interface Stuck {
   readonly id: string;
   readonly why: string;
-  readonly ends: Advice;
+  readonly ends: Ending;
 }
 
 /** Services that only this node can run now, as what they stand on is not current elsewhere: they keep it here. */
@@ -43,9 +45,8 @@ export function stuckOn(node: NodeId, ledger: Ledger, { services, nodes }: Known
     if (entry === undefined || (entry.state !== 'error' && !mayRunOn(entry).includes(node))) return [];
     if (needsCleaning(entry)) return [{ id, why: entry.why, ends: cleanUp(id, entry, nodes) }];
     if (entry.state !== 'started') return [];
-    if (inMaintenance(ledger))
-      return [{ id, why: 'maintenance', ends: advise`run: ${picket('maintenance', 'off')}` }];
-    return entry.frozen ? [{ id, why: 'frozen', ends: advise`run: ${picket('thaw', id)}` }] : [];
+    if (inMaintenance(ledger)) return [{ id, why: 'maintenance', ends: toRun(picket('maintenance', 'off')) }];
+    return entry.frozen ? [{ id, why: 'frozen', ends: toRun(picket('thaw', id)) }] : [];
   });
 }
 
@@ -65,21 +66,14 @@ export function leaverWaits(
   { node, name, since, postponed, why }: Leaver,
   ledger: Ledger,
   config: Known,
-): readonly Wait[] {
-  const wait = { since, until: null };
+): readonly Condition[] {
+  const facts = { node: config.nodes.find(({ id }) => id === node)?.name ?? name, subject: name, since };
   const stuck = [...stuckOn(node, ledger, config), ...(postponed ? indispensable(node, ledger, config) : [])];
   if (stuck.length > 0)
-    return stuck.map(({ id, why: reason, ends }) => ({
-      ...wait,
-      what: `${name} is to leave, but ${id} has to stay: ${reason}`,
-      ...endsWhen(ends),
-    }));
-  if (postponed) {
-    const reason = why === '' ? '' : `: ${why}`;
-    return [{ ...wait, what: `${name} is to leave${reason}`, ends: 'it has left' }];
-  }
-  const there = servicesOn(node, config, ledger);
-  if (there.length === 0) return [];
-  const what = `${name} is leaving: waits for ${there.map(({ id }) => id).join(', ')}`;
-  return [{ ...wait, what, ends: 'nothing runs there any more' }];
+    return stuck.map(({ id, why: cause, ends: end }) =>
+      condition('leave.blocked', { ...facts, id, cause, end }),
+    );
+  if (postponed) return [condition('leave.postponed', { ...facts, cause: why })];
+  const ids = servicesOn(node, config, ledger).map(({ id }) => id);
+  return ids.length === 0 ? [] : [condition('leave.draining', { ...facts, ids })];
 }

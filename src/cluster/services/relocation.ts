@@ -4,8 +4,9 @@
  * every other move is a stop and a start elsewhere.
  */
 
-import type { Wait } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -59,7 +60,7 @@ export interface Relocation {
   /** Ranks of the nodes for such a move. */
   moveRanks(service: string): readonly NodeRank[];
   /** Guests on leaving nodes that wait for another node to take them live. */
-  waits(): readonly Wait[];
+  waits(): readonly Condition[];
 }
 
 export interface Move {
@@ -331,11 +332,10 @@ export function createRelocation(deps: MovingDeps): Relocation {
     move,
     moveRanks,
     waits: () =>
-      [...blocked].map(([id, since]) => ({
-        what: `${id} is to leave ${deps.nodeName(index().entry(id)?.owner ?? 0)} as it runs, and no other node can take it now`,
-        since: deps.clock.wall() + patienceLeft(since) - LEAVE_PATIENCE_MS,
-        until: deps.clock.wall() + patienceLeft(since),
-        ends: 'another node can take it; else it is stopped, and started where it can be',
-      })),
+      [...blocked].map(([id, began]) => {
+        const until = deps.clock.wall() + patienceLeft(began);
+        const node = deps.nodeName(index().entry(id)?.owner ?? 0);
+        return condition('migration.no-target', { id, node, since: until - LEAVE_PATIENCE_MS, until });
+      }),
   };
 }

@@ -4,9 +4,9 @@
  */
 
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
-import { endsWhen, type MigrationProgressStatus, type Wait } from '#src/api/types/status.ts';
-import { advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import type { MigrationProgressStatus } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -67,21 +67,18 @@ export function migrationWait(
   progress: MigrationProgressStatus | undefined,
   longest: Millis | undefined,
   nodeName: (id: number) => string,
-): Wait | undefined {
+): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
   const { percent = null, words: said = '' } = progress ?? {};
   const far = [percent === null ? '' : `${Math.floor(percent)} %`, said].filter((part) => part !== '');
-  const detail = far.length === 0 ? '' : `: ${far.join(', ')}`;
-  const to = nodeName(migration.to);
-  return {
-    what: `${id} migrates from ${nodeName(owner)} to ${to}${detail}`,
+  return condition('migration.running', {
     service: id,
+    from: nodeName(owner),
+    to: nodeName(migration.to),
+    progress: far.join(', '),
     since,
     until: longest === undefined ? null : since + longest,
-    ...endsWhen(
-      advise`it runs on ${to} alone, or goes on on ${nodeName(owner)}; ${picket('stop', id)} breaks it off, or waits for its end where that is not possible, and stops it`,
-    ),
-  };
+  });
 }
 
 /** Node as agents need it for a migration there; undefined when cluster.xml has no such node. */

@@ -1,16 +1,13 @@
 /** Builds the document of `picket status` from the ledger and from what this node sees. Pure. */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
-import {
-  endsWhen,
-  type MigrationProgressStatus,
-  type NodeHealth,
-  type NodeStatus,
-  type ServiceStatus,
-  type StatusDocument,
-  type Wait,
-  type Warning,
-  type WitnessStatus,
+import type {
+  MigrationProgressStatus,
+  NodeHealth,
+  NodeStatus,
+  ServiceStatus,
+  StatusDocument,
+  WitnessStatus,
 } from '#src/api/types/status.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
@@ -22,7 +19,9 @@ import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { wayBack } from '#src/conditions/way-back.ts';
+import { condition, textFields } from '#src/conditions/catalog.ts';
+import { wayBack } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
@@ -37,14 +36,14 @@ import {
   restrictionWarnings,
   standbyField,
 } from './directives.ts';
-import { correctFile, deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
+import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
 import { restartsField } from './unsteady.ts';
 import { unstoredWarnings } from './unstored.ts';
-import { plain, toldByOthers, warningFields } from './warnings.ts';
+import { toldByOthers } from './warnings.ts';
 
 export interface StatusInput extends StartUpInput {
   readonly version: string;
@@ -71,9 +70,9 @@ export interface StatusInput extends StartUpInput {
   /** Time since when this node doubts its view, wall-clock ms. */
   readonly doubtSince?: Millis | undefined;
   /** Waits of this node and others before they leave. */
-  readonly leavers?: readonly Wait[];
+  readonly leavers?: readonly Condition[];
   /** Other waits of this node. */
-  readonly waits?: readonly Wait[];
+  readonly waits?: readonly Condition[];
   readonly witness?: WitnessStatus | undefined;
   /** Faults of fence devices that this node has found itself. */
   readonly devices: OwnDevices;
@@ -81,7 +80,7 @@ export interface StatusInput extends StartUpInput {
   readonly configFile?: string;
   /** Watchdog of this node. */
   readonly watchdog?: WatchdogStatus | undefined;
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly Condition[];
   /** Since when a warning with that text stands; undefined where that is not known. */
   readonly sinceOf?: (text: string) => Millis | undefined;
   /** Services left on a node in standby, from the coordinator; undefined on other members. */
@@ -100,6 +99,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
         : `${held.join(', ')}: the daemon restarts, and is waited for`
       : `${lost.join(', ')} lost and not fenced yet`
     : input.quorum.reason;
+  const conditions = [...allWaits(input), ...allWarnings(input)];
   return {
     version: input.version,
     cluster: config.name,
@@ -124,55 +124,68 @@ export function buildStatus(input: StatusInput): StatusDocument {
     nodes: config.nodes.map((node) => showNode(node, input)),
     services: showServices(input),
     fences: fenceHistory(input),
-    waits: [
-      ...startUpWaits(input),
-      // Put leaving before the operators' directives: systemd shows the first wait while the daemon ends.
-      ...(input.leavers ?? []),
-      ...directiveWaits(input),
-      ...(input.waits ?? []),
-      ...holdWaits(input),
-      ...doubtWaits(input),
-      ...(view === undefined ? [] : fenceWaits({ ...input, correction: correctFile(input) })),
-      ...migrationWaits(input),
-      ...waitsOfServices(input),
-    ],
     ...(input.witness && { witness: input.witness }),
     ...directiveFields(input),
-    ...warningFields(
-      [
-        ...unstoredWarnings(input),
-        ...falseFenceWarnings(input).map(plain),
-        ...strangerWarnings(input),
-        ...deviceWarnings(input),
-        ...restrictionWarnings(input),
-        ...input.warnings,
-        ...toldByOthers(input),
-        ...versionWarnings(input).map(plain),
-      ],
-      input.sinceOf,
-    ),
+    conditions,
+    ...textFields(conditions),
   };
 }
 
+function allWaits(input: StatusInput): readonly Condition[] {
+  const { view, doubtSince } = input;
+  return [
+    ...startUpWaits(input),
+    // Put leaving before the operators' directives: systemd shows the first wait while the daemon ends.
+    ...(input.leavers ?? []),
+    ...directiveWaits(input),
+    ...(input.waits ?? []),
+    ...holdWaits(input),
+    ...(doubtSince === undefined ? [] : [condition('view.unconfirmed', { since: doubtSince })]),
+    ...(view === undefined ? [] : fenceWaits(input)),
+    ...migrationWaits(input),
+    ...waitsOfServices(input),
+  ];
+}
+
+function allWarnings(input: StatusInput): readonly Condition[] {
+  return [
+    ...unstoredWarnings(input),
+    ...falseFenceWarnings(input),
+    ...strangerWarnings(input),
+    ...deviceWarnings(input),
+    ...restrictionWarnings(input),
+    ...input.warnings,
+    ...toldByOthers(input),
+    ...versionWarnings(input),
+  ].map((warning) => {
+    const since = warning.since ?? input.sinceOf?.(warning.text);
+    return since === undefined ? warning : { ...warning, since };
+  });
+}
+
 /** Warnings about nodes that are alive and can't be understood. Where one is waited for, the wait says so. */
-function strangerWarnings(input: StatusInput): readonly Warning[] {
+function strangerWarnings(input: StatusInput): readonly Condition[] {
   const { config, view, ledger } = input;
   if (view === undefined) return [];
   return config.nodes.flatMap(({ id, name }) => {
     const sign = nodeRecord(ledger, id).standing === 'lost' ? undefined : signOfLife(id, input);
-    return sign === undefined || sign.wayOut.text === ''
-      ? []
-      : [
-          {
-            ...advise`${sign.what}. It is let in when ${sign.wayOut}`,
-            since: nodeRecord(ledger, id).since,
-            node: name,
-          },
-        ];
+    if (sign === undefined || sign.wayOut.text === '') return [];
+    const { when = sign.wayOut.text, how } = sign.parts ?? {};
+    const { since } = nodeRecord(ledger, id);
+    return [
+      condition(sign.hasOtherKey ? 'node.other-key' : 'node.unreadable', {
+        node: name,
+        alive: [name],
+        sign: sign.what,
+        when,
+        how,
+        since,
+      }),
+    ];
   });
 }
 
-function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): readonly string[] {
+function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): readonly Condition[] {
   const falseFence = findFalseFence({
     ledger,
     peers,
@@ -183,12 +196,15 @@ function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): rea
   return falseFence === undefined ? [] : [falseFence];
 }
 
-function versionWarnings({ config, peers }: StatusInput): readonly string[] {
+function versionWarnings({ config, peers }: StatusInput): readonly Condition[] {
   return peers.flatMap(({ id, state, heartbeat }) => {
     if (state !== 'up' || heartbeat === undefined || heartbeat.configVersion === config.version) return [];
-    const name = nameOf(config, id);
     return [
-      `${name} uses version ${heartbeat.configVersion} of cluster.xml, this node version ${config.version}`,
+      condition('config.version-differs', {
+        node: nameOf(config, id),
+        version: heartbeat.configVersion,
+        own: config.version,
+      }),
     ];
   });
 }
@@ -293,7 +309,7 @@ function failuresField({ notTo = [] }: ServiceEntry, config: ClusterConfig): Pic
 }
 
 /** Migrations are listed even while the cluster is blocked. */
-function migrationWaits({ config, ledger, progress, longest }: StatusInput): readonly Wait[] {
+function migrationWaits({ config, ledger, progress, longest }: StatusInput): readonly Condition[] {
   return config.services.flatMap((service) => {
     const entry = serviceEntry(ledger, service.id);
     if (entry?.migration === undefined) return [];
@@ -309,35 +325,18 @@ function heldNodes({ config, ledger, holds = [] }: StatusInput): readonly NodeId
   );
 }
 
-function holdWaits(input: StatusInput): readonly Wait[] {
+function holdWaits(input: StatusInput): readonly Condition[] {
   const { config, ledger, view, holds = [] } = input;
   if (view === undefined) return [];
   return heldNodes(input).map((id) => {
-    const name = nameOf(config, id);
     const hold = holds.find(({ node }) => node === id);
-    const log = { command: ['journalctl', '-u', 'picket'], on: name };
-    return {
-      what: `${name} restarts its daemon; what runs there goes on`,
-      since: hold?.since ?? nodeRecord(ledger, id).since,
-      until: hold?.until ?? null,
-      ...endsWhen(
-        advise`${name} is back; without it in time it counts as lost and is fenced. Why it does not come, on ${name}: ${log}`,
-      ),
-    };
+    const since = hold?.since ?? nodeRecord(ledger, id).since;
+    return condition('daemon.held', { node: nameOf(config, id), since, until: hold?.until });
   });
 }
 
-function doubtWaits({ doubtSince }: StatusInput): readonly Wait[] {
-  if (doubtSince === undefined) return [];
-  const what =
-    'this node stood still for longer than deadtime: it carries out nothing before its view is confirmed';
-  return [
-    { what, since: doubtSince, until: null, ends: 'the other members confirm the view, or it is given up' },
-  ];
-}
-
 /** Waits of single services. What holds up all of them is listed once: the fence, the lock, or the maintenance. */
-function waitsOfServices(input: StatusInput): readonly Wait[] {
+function waitsOfServices(input: StatusInput): readonly Condition[] {
   const { view, ledger, config } = input;
   const isLost = lostAmong(config.nodes, ledger).length > 0;
   if (view === undefined || isLost || directiveReason(ledger) !== '') return [];

@@ -1,15 +1,7 @@
 /** Operators' restrictions in status: who ordered them and when, and what waits for their end. Pure. */
 
+import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
-  endsWhen,
-  type NodeStatus,
-  type Said,
-  type StatusDocument,
-  type Wait,
-  type Warning,
-} from '#src/api/types/status.ts';
-import {
-  byWhom,
   type DirectiveRecord,
   directive,
   LOCK,
@@ -20,9 +12,10 @@ import {
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
-import { advise, joined } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
@@ -66,24 +59,13 @@ export function directiveReason(ledger: Ledger): string {
   return lock === undefined ? '' : lockText(lock);
 }
 
-export function directiveWaits(input: DirectiveStatusInput): readonly Wait[] {
+export function directiveWaits(input: DirectiveStatusInput): readonly Condition[] {
   const { config, ledger } = input;
-  const waits: Wait[] = [];
+  const waits: Condition[] = [];
   const maintenance = directive(ledger, MAINTENANCE);
-  if (maintenance !== undefined) {
-    const what = `maintenance${byWhom(maintenance)}: services are left alone, whatever becomes of them`;
-    waits.push({
-      what,
-      since: maintenance.since,
-      until: null,
-      ...endsWhen(advise`run: ${picket('maintenance', 'off')}`),
-    });
-  }
+  if (maintenance !== undefined) waits.push(condition('cluster.maintenance', said(maintenance)));
   const lock = directive(ledger, LOCK);
-  if (lock !== undefined) {
-    const what = `the cluster is locked${byWhom(lock)}: nothing new is started`;
-    waits.push({ what, since: lock.since, until: null, ...endsWhen(advise`run: ${picket('unlock')}`) });
-  }
+  if (lock !== undefined) waits.push(condition('cluster.locked', said(lock)));
   for (const { id, name } of config.nodes) {
     const reboot = directive(ledger, rebootKey(id));
     if (reboot !== undefined)
@@ -95,7 +77,7 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Wait[] {
 }
 
 /** Restrictions that hold nothing up now, and are easily forgotten: frozen services, and standbys with nothing left to move. */
-export function restrictionWarnings(input: DirectiveStatusInput): readonly Warning[] {
+export function restrictionWarnings(input: DirectiveStatusInput): readonly Condition[] {
   const { config, ledger } = input;
   const frozen = config.services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);
@@ -103,25 +85,18 @@ export function restrictionWarnings(input: DirectiveStatusInput): readonly Warni
     const { who, at: since } = entry.frozenBy ?? { who: '', at: entry.since };
     return [{ id, who, since }];
   });
-  const frozenBy = [...Map.groupBy(frozen, ({ who }) => who)].map(([who, services]): Warning => {
-    const ids = services.map(({ id }) => id);
-    const are = ids.length === 1 ? 'is' : 'are';
-    const what = `${ids.join(', ')} ${are} frozen${byWhom({ who })}: not monitored, so it may be down; not restarted, not moved`;
-    const thaws = joined(
-      ids.map((id) => advise`${picket('thaw', id)}`),
-      '; ',
-    );
-    return {
-      ...advise`${what}. To end that: ${thaws}`,
+  const frozenBy = [...Map.groupBy(frozen, ({ who }) => who)].map(([who, services]) =>
+    condition('service.frozen', {
+      ids: services.map(({ id }) => id),
+      who,
       since: Math.min(...services.map((one) => one.since)),
-    };
-  });
-  const standbys = config.nodes.flatMap(({ id, name }): readonly Warning[] => {
+    }),
+  );
+  const standbys = config.nodes.flatMap(({ id, name }): readonly Condition[] => {
     const word = standbyDirective(ledger, id);
     if (word === undefined || word.reboot !== undefined || standbyWaits(id, name, word, input).length > 0)
       return [];
-    const what = `${name} is in standby${byWhom(word)}: it takes no services, also when another node fails`;
-    return [{ ...advise`${what}. To end that: ${picket('online', name)}`, since: word.since }];
+    return [condition('node.standby', { node: name, ...said(word) })];
   });
   return [...frozenBy, ...standbys];
 }
@@ -131,30 +106,18 @@ function standbyWaits(
   name: string,
   { since }: DirectiveRecord,
   { config, ledger, left }: DirectiveStatusInput,
-): readonly Wait[] {
+): readonly Condition[] {
   // Only the coordinator knows what can move; the others see what is still there.
   const there = config.services.filter(
     ({ id, only }) => only !== node && serviceEntry(ledger, id)?.owner === node,
   );
   const { moving, stays } = left?.(node) ?? { moving: there.map(({ id }) => id), stays: [] };
-  const going: readonly Wait[] =
-    moving.length === 0
-      ? []
-      : [
-          {
-            what: `${name} is in standby: ${moving.join(', ')} ${moving.length === 1 ? 'is' : 'are'} still to move`,
-            since,
-            until: null,
-            ...endsWhen(advise`all of it runs elsewhere; ${picket('online', name)} ends it at once`),
-          },
-        ];
-  const remaining = stays.map(({ service, why, ends }) => ({
-    what: `${service} stays on ${name}, which is in standby: ${why}`,
-    since,
-    until: null,
-    ...endsWhen(ends),
-  }));
-  return [...going, ...remaining];
+  return [
+    ...(moving.length === 0 ? [] : [condition('standby.draining', { node: name, ids: moving, since })]),
+    ...stays.map(({ service, why, ends }) =>
+      condition('standby.blocked', { node: name, id: service, cause: why, end: ends, since }),
+    ),
+  ];
 }
 
 function said({ who, since }: DirectiveRecord): Said {
@@ -169,32 +132,12 @@ function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput):
   return { ...picket('fence', name), ...(other && { on: other.name }) };
 }
 
-function rebootWait(name: string, word: DirectiveRecord, standing: NodeStanding, fence: Step): Wait {
+function rebootWait(name: string, word: DirectiveRecord, standing: NodeStanding, fence: Step): Condition {
   const { who, since, reboot } = word;
-  const asked = who === '' ? '' : `, as ${who} asked`;
   const isReset = reboot?.reset !== undefined;
-  const elsewhere = fence.on ?? 'another node';
-  const until = null;
-  if (reboot?.failed !== undefined) {
-    const what = `${name} was not ${isReset ? 'reset' : 'rebooted'}${asked}: ${reboot.failed}`;
-    const retry = isReset ? advise`on ${elsewhere}: ${fence}` : advise`${picket('reboot', name)}`;
-    const again = advise`run: ${retry}, or to forget it: ${picket('online', name)}`;
-    return { what, since, until, ...endsWhen(again) };
-  }
-  if (standing === 'member' && reboot?.told === undefined) {
-    const then = isReset
-      ? advise`another node fences it (at once, with all that still runs there, on ${elsewhere}: ${fence})`
-      : advise`it leaves and reboots`;
-    const ends = advise`it is empty: then ${then}; to call it off: ${picket('online', name)}`;
-    const late = reboot === undefined || isReset ? null : since + reboot.patience;
-    const what = isReset ? `${name} is to be reset: ${reboot.reset}` : `${name} is to reboot${asked}`;
-    return { what, since, until: late, ...endsWhen(ends) };
-  }
-  const ends = advise`it is back, with a new boot; its standby then ends by itself, or with: ${picket('online', name)}`;
-  return {
-    what: `${name} ${isReset ? 'is being reset' : 'reboots'}${asked}`,
-    since,
-    until,
-    ...endsWhen(ends),
-  };
+  const facts = { node: name, who, since, isReset, fence };
+  if (reboot?.failed !== undefined) return condition('reboot.failed', { ...facts, cause: reboot.failed });
+  if (standing !== 'member' || reboot?.told !== undefined) return condition('reboot.running', facts);
+  const until = reboot === undefined || isReset ? null : since + reboot.patience;
+  return condition('reboot.pending', { ...facts, cause: reboot?.reset, until });
 }

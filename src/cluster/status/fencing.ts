@@ -1,13 +1,12 @@
 /** Whether each node could be fenced now, and which devices prevent it, for status. Pure. */
 
 import type { NodeFencing } from '#src/api/types/fencing-status.ts';
-import type { Warning } from '#src/api/types/status.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -71,32 +70,11 @@ function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
 }
 
-/** What helps where cluster.xml is wrong about what fails, such as the password of a device or the path of a program. */
-export function correctFile(
-  { configFile = '/etc/picket/cluster.xml' }: { readonly configFile?: string | undefined },
-  about: 'the fence device' | 'the service' = 'the fence device',
-): Advice {
-  const condition = {
-    kind: 'repaired',
-    what: 'it is right in cluster.xml, with a higher config_version',
-  } as const;
-  const push = { ...picket('config', 'push', configFile), condition };
-  return advise`where ${configFile} is wrong about ${about}, correct that, raise config_version, then: ${push}`;
-}
-
-function correctAlone({ configFile = '/etc/picket/cluster.xml' }: FencingInput): Advice {
-  const condition = {
-    kind: 'repaired',
-    what: 'it is right in cluster.xml, with a higher config_version',
-  } as const;
-  return advise`where ${configFile} is wrong about the fence device, correct that, raise config_version, then: ${{ ...picket('restart-daemon'), condition }}`;
-}
-
 /** One for each device that doesn't work, with the nodes that find it so. */
-export function deviceWarnings(input: FencingInput): readonly Warning[] {
+export function deviceWarnings(input: FencingInput): readonly Condition[] {
   const all = present(input).flatMap((from) => faultsOf(from, input));
   const same = Map.groupBy(all, ({ node, device, why }) => `${device} of ${node}\n${why}`);
-  return [...same.values()].flatMap((complaints): readonly Warning[] => {
+  return [...same.values()].flatMap((complaints): readonly Condition[] => {
     const [first] = complaints;
     if (first === undefined) return [];
     const { node, device, why } = first;
@@ -104,11 +82,19 @@ export function deviceWarnings(input: FencingInput): readonly Warning[] {
     const since = Math.min(...complaints.map((one) => one.since));
     // A node that is being fenced, or away, has nothing to try out.
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
-    const test = isMember ? advise`mended, it passes: ${picket('fence', node, '--test')}; ` : '';
-    const what = `fence device ${device} of ${node} does not work from ${from}: ${why}`;
-    // Without a view nothing can be put in force.
-    const correct = input.view === undefined ? correctAlone(input) : correctFile(input);
-    return [{ ...advise`${what}; ${test}${correct}`, since, node, deviceFault: why }];
+    const { view, configFile } = input;
+    return [
+      condition('fence.device-failed', {
+        node,
+        device,
+        cause: why,
+        from,
+        since,
+        canTest: isMember,
+        hasView: view !== undefined,
+        configFile,
+      }),
+    ];
   });
 }
 

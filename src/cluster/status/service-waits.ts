@@ -1,17 +1,18 @@
 /** Waits of services for status: for a node that can take them, or for others that have to stop before. Pure. */
 
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { cleanUp, needsCleaning } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
-import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { toRun } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { correctFile } from './fencing.ts';
 import { turnedOff } from './service-why.ts';
 import { unsteadyWait } from './unsteady.ts';
 
@@ -35,14 +36,13 @@ export interface ServiceWaitsInput {
   readonly configFile?: string | undefined;
 }
 
-export function serviceWaits(input: ServiceWaitsInput): readonly Wait[] {
+export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
   const single = input.config.services.flatMap((service) => {
     const below = dependencyWait(service, input);
     const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
     const place = below.length > 0 ? below : placed(service, input);
     const unsteady = unsteadyWait(service, input.entry(service.id), input);
-    const waits = [...(place.length === 0 ? unsteady : place), ...stopWait(service, input)];
-    return waits.map((wait) => ({ ...wait, service: service.id }));
+    return [...(place.length === 0 ? unsteady : place), ...stopWait(service, input)];
   });
   return [...single, ...undecided(input)];
 }
@@ -61,7 +61,7 @@ function toStart(
 }
 
 /** Wait for services on which this one depends, and which somebody has disabled: they don't start by themselves. */
-function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Wait[] {
+function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const off = service.depend.filter((id) => {
     const needed = input.entry(id);
     return needed !== undefined && needsEnable(needed);
@@ -73,25 +73,27 @@ function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): reado
     const known = other && turnedOff(other);
     return known ?? (other?.state === 'disabled' ? 'disabled' : 'stopped by an operator');
   });
-  const what = `${service.id} waits for ${off.join(' and ')}, on which it depends: ${[...new Set(how)].join(' and ')}`;
-  const steps = off.map((id) => advise`${picket('enable', id)}`);
-  return [{ what, since: its.since, until: null, ...endsWhen(advise`run: ${joined(steps, '; ')}`) }];
+  const cause = [...new Set(how)].join(' and ');
+  return [condition('service.dependency-off', { service: service.id, ids: off, cause, since: its.since })];
 }
 
 /** A failed start, as a member knows it that does not place services itself. */
-function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Wait[] {
+function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const its = toStart(service, input);
   const failed = its && failedStarts(its, input.config);
   if (failed === undefined) return [];
-  const { id } = service;
-  const ends = advise`the next try succeeds; once the cause is mended, at once: ${again(id, input)}`;
   return [
-    { what: `${id} does not start ${failed.where}`, since: failed.since, until: null, ...endsWhen(ends) },
+    condition('service.start-failed', {
+      ...failed,
+      service: service.id,
+      next: undefined,
+      configFile: input.configFile,
+    }),
   ];
 }
 
 /** Services that wait for something that only the coordinator knows. */
-function undecided(input: ServiceWaitsInput): readonly Wait[] {
+function undecided(input: ServiceWaitsInput): readonly Condition[] {
   const { elsewhere, now, config } = input;
   if (elsewhere === undefined) return [];
   const waiting = config.services.flatMap((service) => {
@@ -104,23 +106,15 @@ function undecided(input: ServiceWaitsInput): readonly Wait[] {
       : [{ id: service.id, since: its.since }];
   });
   if (waiting.length === 0) return [];
-  const what = `not started yet: ${waiting.map(({ id }) => id).join(', ')}`;
   const since = Math.min(...waiting.map((one) => one.since));
-  const ask = { ...picket('status'), on: elsewhere };
-  return [
-    { what, since, until: null, ...endsWhen(advise`${elsewhere}, which decides, says why there: ${ask}`) },
-  ];
-}
-
-function again(id: string, input: Pick<ServiceWaitsInput, 'configFile'>): Advice {
-  return advise`${picket('enable', id)}; or, ${correctFile(input, 'the service')}; or, to stop trying, run: ${picket('disable', id)}`;
+  return [condition('service.undecided', { node: elsewhere, ids: waiting.map(({ id }) => id), since })];
 }
 
 /** `on n1 and n2: no such program`; undefined when no start has failed. */
 function failedStarts(
   { failedOn, since }: ServiceEntry,
   { nodes }: Pick<ClusterConfig, 'nodes'>,
-): { readonly where: string; readonly since: Millis } | undefined {
+): { readonly cause: string; readonly since: Millis } | undefined {
   if (failedOn.length === 0) return undefined;
   const latest = [...new Map(failedOn.map((failure) => [failure.node, failure])).values()];
   const reasons = Map.groupBy(latest, ({ why }) => why.replace(/^start: /, ''));
@@ -128,49 +122,46 @@ function failedStarts(
     const names = nodes.filter(({ id }) => failures.some(({ node }) => node === id)).map(({ name }) => name);
     return `on ${names.join(' and ')}: ${why}`;
   });
-  return { where: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
+  return { cause: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
 }
 
-function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Wait[] {
+function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const { members, config, entry, unplaced, nextTry, keptByStandby } = input;
   // An instance whose node is away is not reported as waiting: nobody misses it.
   if (service.only !== undefined && !members.includes(service.only)) return [];
   const why = unplaced(service.id);
   const its = entry(service.id);
   if (why === undefined || its === undefined) return [];
-  const { since } = its;
-  const what = `${service.id} waits for a node: ${why}`;
   const next = nextTry?.(service.id);
-  if (next === undefined) {
-    const online = (keptByStandby?.(service.id) ?? []).map(
-      (node) => advise`; or run: ${picket('online', node)}`,
-    );
-    const free = advise`a node has nothing of this against it: it starts there by itself`;
-    return [{ what, since, until: null, ...endsWhen(joined([free, ...online], '')) }];
-  }
-  const ends = advise`the next try, on ${next.node}, succeeds; once the cause is mended, at once: ${again(service.id, input)}`;
-  const failed = failedStarts(its, config);
-  const said =
-    failed === undefined
-      ? { what, since }
-      : { what: `${service.id} does not start ${failed.where}`, since: failed.since };
-  return [{ ...said, until: next.at, retries: true, ...endsWhen(ends) }];
+  const facts = {
+    service: service.id,
+    next: next?.node,
+    until: next?.at,
+    retries: next !== undefined,
+    configFile: input.configFile,
+  };
+  const failed = next && failedStarts(its, config);
+  if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
+  const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
+  const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
+  return [condition('service.no-node', { ...facts, cause: why, nodes, standby, since: its.since })];
 }
 
-function stopWait({ id }: ServiceConfig, { entry, stopWaits, config }: ServiceWaitsInput): readonly Wait[] {
+function stopWait(
+  { id }: ServiceConfig,
+  { entry, stopWaits, config }: ServiceWaitsInput,
+): readonly Condition[] {
   const why = stopWaits?.(id);
   const since = entry(id)?.since;
   if (why === undefined || since === undefined) return [];
   const isStart = entry(id)?.state === 'starting';
   const cause = entry(id)?.state === 'recovering' ? `; it has to: ${entry(id)?.why}` : '';
-  if (isStart)
-    return [{ what: `${id} ${why}`, since, until: null, ends: 'no other node may run it any more' }];
-  const stuck = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
+  if (isStart) return [condition('service.start-delayed', { service: id, cause: why, since })];
+  const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
     const its = entry(dependent);
     if (its === undefined || its.owner !== entry(id)?.owner) return [];
-    if (needsCleaning(its)) return [advise`; ${dependent}: ${cleanUp(dependent, its, config.nodes)}`];
-    return its.frozen ? [advise`; run: ${picket('thaw', dependent)}`] : [];
+    if (needsCleaning(its)) return [advise`${dependent}: ${cleanUp(dependent, its, config.nodes)}`];
+    return its.frozen ? [toRun(picket('thaw', dependent))] : [];
   });
-  const ends = joined([advise`what depends on it has stopped there`, ...stuck], '');
-  return [{ what: `${id} ${why}${cause}`, since, until: null, ...endsWhen(ends) }];
+  return [condition('service.stop-delayed', { service: id, cause: `${why}${cause}`, remedies, since })];
 }

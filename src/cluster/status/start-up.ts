@@ -1,16 +1,17 @@
 /** Why a node has no view yet, for status: which nodes it waits for, and what ends that. Pure. */
 
-import { endsWhen, type Wait } from '#src/api/types/status.ts';
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import {
   confirmByHand,
   mendOwnLinks,
   type Sight,
+  signOfLife,
   signOfPower,
   whatIsSeen,
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -41,7 +42,7 @@ export interface StartUpInput extends Omit<Sight, 'config'> {
 /** A node that joins is in after a few seconds. */
 const USUAL_MS: Millis = 10_000;
 
-export function startUpWaits(input: StartUpInput): readonly Wait[] {
+export function startUpWaits(input: StartUpInput): readonly Condition[] {
   const { view, startUp, now } = input;
   if (view !== undefined) return [];
   const { decision, since } = startUp;
@@ -53,8 +54,15 @@ export function startUpWaits(input: StartUpInput): readonly Wait[] {
   }
   if (decision.decision.kind === 'form') return [];
   const { missing } = decision.decision;
-  const signs = missing.flatMap((id) => whatIsSeen(id, input));
-  const what = [`waiting for ${namesOf(missing, input)} before anything is started`, ...signs].join('; ');
+  const facts = {
+    nodes: listOf(missing, input),
+    alive: listOf(
+      missing.filter((id) => signOfLife(id, input) !== undefined),
+      input,
+    ),
+    signs: missing.flatMap((id) => whatIsSeen(id, input)),
+    since,
+  };
   if (decision.decision.kind === 'wait-initdead') {
     const until = Math.max(since + decision.decision.patience, now);
     // Before that it is not known whether they have power: nobody is asked to confirm anything yet.
@@ -64,17 +72,15 @@ export function startUpWaits(input: StartUpInput): readonly Wait[] {
       : dark.length === 0
         ? ''
         : `after that time, a person has made sure that ${namesOf(dark, input)} is off`;
-    const ends = joined([appears(missing, input), advise`${after}`], '; or ');
+    const ends = [joined([appears(missing, input), advise`${after}`], '; or ')];
     // No time is named at which nothing happens.
-    return [{ what, since, until: after === '' ? null : until, ...endsWhen(ends) }];
+    return [condition('view.missing-nodes', { ...facts, until: after === '' ? null : until, ends })];
   }
   const down = joined(
     missing.map((id) => confirmByHand(id, input)),
     '; ',
   );
-  const byHand = down.text === '' ? advise`` : advise`or, ${down}`;
-  const ends = joined([appears(missing, input), byHand], '; ');
-  return [{ what, since, until: null, ...endsWhen(ends) }];
+  return [condition('view.missing-nodes', { ...facts, ends: [appears(missing, input), down] })];
 }
 
 /** End of the wait for missing nodes. One that is heard and can't be understood appears when the reason is gone. */
@@ -87,31 +93,29 @@ function appears(missing: readonly NodeId[], input: StartUpInput): Advice {
   return joined([mendOwnLinks(input), ...reasons, others], '; ');
 }
 
-function joinWait(holders: readonly NodeId[], input: StartUpInput): Wait {
+function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
   const { self, startUp, config, ledger, now } = input;
-  const names = namesOf(holders, input);
+  const nodes = listOf(holders, input);
   const since = input.viewEnded ?? startUp.since;
   const counts = holders.map((id) => fencesBetween(ledger, self, id, now).length);
   const known = Math.max(0, ...counts);
   const limit = loopLimit(config);
-  if (limit === 0 || known < limit) {
-    const ends = 'it admits this node once both hear each other and this node has told what it runs';
-    const what = `joining the view of ${names}`;
-    if (now - since < USUAL_MS) return { what, since, until: null, ends };
-    const holder = namesOf(holders.slice(0, 1), input);
-    const ask = { ...picket('status'), on: holder };
-    const more = advise`${ends}; if it was fencing this node, also once that is over. ${holder} says what it waits for, there: ${ask}`;
-    return { what, since, until: null, ...endsWhen(more) };
-  }
-  // The fence that this node comes back from is recorded by the others only: they decide whether it was one too many.
-  const what = `waiting to be asked into the view of ${names}: ${known} fences between them and this node are known here, of the last hour; with more than ${limit} (fence_loop_limit) it stays out`;
-  const there = { on: namesOf(holders.slice(0, 1), input) };
-  const look = { ...picket('status'), ...there };
-  const letIn = { ...picket('online', namesOf([self], input)), ...there };
-  const ends = advise`they ask it; ${look} there says whether it stays out: find out why, then, there: ${letIn}`;
-  return { what, since, until: null, ...endsWhen(ends) };
+  if (limit === 0 || known < limit)
+    return condition('view.joining', { nodes, since, isSlow: now - since >= USUAL_MS });
+  // Only the other nodes have recorded the latest fence of this one, so they decide whether it was one too many.
+  return condition('fence.loop-suspected', {
+    node: namesOf([self], input),
+    nodes,
+    count: known,
+    limit,
+    since,
+  });
 }
 
-function namesOf(ids: readonly NodeId[], { config }: Pick<StartUpInput, 'config'>): string {
-  return ids.map((id) => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`).join(', ');
+function listOf(ids: readonly NodeId[], { config }: Pick<StartUpInput, 'config'>): readonly string[] {
+  return ids.map((id) => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`);
+}
+
+function namesOf(ids: readonly NodeId[], input: Pick<StartUpInput, 'config'>): string {
+  return listOf(ids, input).join(', ');
 }

@@ -1,8 +1,8 @@
 /** Services that start and do not stay up, for status. Pure. */
 
-import { endsWhen, type ServiceStatus, type Wait } from '#src/api/types/status.ts';
-import { advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import type { ServiceStatus } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
@@ -60,7 +60,7 @@ export function unsteadyWait(
     members,
     now,
   }: { readonly config: ClusterConfig; readonly members: readonly number[]; readonly now: Millis },
-): readonly Wait[] {
+): readonly Condition[] {
   const series = entry === undefined ? undefined : unsteadyNow(entry, now);
   if (entry === undefined || series === undefined) return [];
   // An operator wants it down, or has to look at it first.
@@ -69,7 +69,6 @@ export function unsteadyWait(
   const nodeName = (one: number): string => nodes.find((its) => its.id === one)?.name ?? `node ${one}`;
   const seconds = Math.max(0, Math.round((now - last) / 1000));
   const words = unsteadyWords(entry, series, { nodeName, members, last: ` ${seconds} s ago` });
-  const what = `${id} does not stay up ${words.where}: ${words.why}`;
   // That it runs now promises no end: it has done so each time.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   // With its target the command is still right when the service has moved there by itself meanwhile.
@@ -77,7 +76,6 @@ export function unsteadyWait(
     (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
   );
   const target = untried.length === 1 ? untried.map(nodeName) : [];
-  const move = advise`, or move it: ${picket('relocate', id, ...target)}`;
-  const ends = advise`it has run for a minute. Correct what makes it fail${words.everywhere ? '' : move}; or stop it: ${picket('disable', id)}`;
-  return [{ what, since, until, ...(until !== null && { retries: true }), ...endsWhen(ends) }];
+  const facts = { service: id, where: words.where, cause: words.why, since, until, retries: until !== null };
+  return [condition('service.flapping', { ...facts, target: words.everywhere ? undefined : target })];
 }

@@ -1,15 +1,12 @@
-/** All standing warnings of a status document, with their commands and times as far as they are known. Pure. */
-import type { StatusDocument, Warning } from '#src/api/types/status.ts';
-import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
+/** The warnings that other members have published in the ledger. */
+
+import { type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
+import { classify, isCode } from '#src/conditions/catalog.ts';
+import { legacyStored } from '#src/conditions/legacy.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
-export function plain(text: string): Warning {
-  return { text, steps: [] };
-}
-
-/** What the other members have found wrong with themselves. */
 export function toldByOthers({
   config,
   self,
@@ -20,38 +17,29 @@ export function toldByOthers({
   readonly self: NodeId;
   readonly view: View | undefined;
   readonly ledger: Ledger;
-}): readonly Warning[] {
+}): readonly Condition[] {
   const others = config.nodes.filter(
     ({ id }) => id !== self && view?.members.some((member) => member.id === id) === true,
   );
+  const names = config.nodes.map(({ name }) => name);
   return others.flatMap(({ id, name }) =>
-    warningsOf(ledger, id).map((warning) => {
-      const isNamed = warning.text.split(/[^\w.-]+/).includes(name);
-      // Its commands are typed there, unless they say otherwise.
-      const steps = warning.steps.map((step) => ({ on: name, ...step }));
-      return { ...warning, steps, text: isNamed ? warning.text : `${name}: ${warning.text}` };
-    }),
+    warningsOf(ledger, id).map((stored) => relayed(stored, name, names)),
   );
 }
 
-/** Without those that another member tells of itself: it knows more, such as how often. */
-export function untold(found: readonly Warning[], told: readonly Warning[]): readonly Warning[] {
-  return found.filter(({ subject }) => subject === undefined || !told.some((one) => one.subject === subject));
+function relayed(
+  { code, subject: _, ...stored }: StoredWarning,
+  peer: string,
+  names: readonly string[],
+): Condition {
+  const found = isCode(code) ? { ...classify(code), ...stored } : legacyStored(stored, peer, names);
+  // The commands are for the peer, unless they name another node.
+  const steps = found.steps.map((step) => ({ on: peer, ...step }));
+  const prefixed = { node: peer, text: `${peer}: ${found.text}`, summary: found.summary ?? found.text };
+  return { ...found, ...(found.node !== peer && prefixed), steps, reportedBy: peer };
 }
 
-export function warningFields(
-  all: readonly Warning[],
-  sinceOf: (text: string) => Millis | undefined = () => undefined,
-): Pick<StatusDocument, 'warnings' | 'advice'> {
-  const known = all.flatMap(({ text: warning, since = sinceOf(warning), subject: _, ...more }) =>
-    more.steps.length > 0 || since !== undefined
-      ? [{ warning, ...more, ...(since !== undefined && { since }) }]
-      : [],
-  );
-  return {
-    warnings: all.map(({ text }) => text),
-    ...(known.length > 0 && {
-      advice: known,
-    }),
-  };
+/** Drops the warnings that the affected member has published itself, because its report is more accurate. */
+export function untold(found: readonly Condition[], told: readonly Condition[]): readonly Condition[] {
+  return found.filter(({ code, node }) => !told.some((one) => one.code === code && one.node === node));
 }

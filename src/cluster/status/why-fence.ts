@@ -5,11 +5,11 @@ import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/f
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/ledger/records.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
+import { correctFile } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { correctFile } from './fencing.ts';
 
 interface FenceInput extends Sight {
   readonly config: ClusterConfig;
@@ -45,7 +45,11 @@ export function fenceWayOut(node: NodeId, input: FenceInput): readonly Advice[] 
   const hasFailed = (lastFence(node, input)?.attempts ?? 0) > 0;
   if (hasMethod && !hasFailed) return [];
   // What can harm nobody comes first.
-  const ways = [mendOwnLinks(input), correctFile(input), byHand(node, lastFence(node, input), input)];
+  const ways = [
+    mendOwnLinks(input),
+    correctFile(input),
+    alternatives(byHand(node, lastFence(node, input), input)),
+  ];
   return ways.filter(({ text }) => text !== '');
 }
 

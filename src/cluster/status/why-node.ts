@@ -1,12 +1,15 @@
 /** Why a node is a member, lost, fenced, away or waiting, and what to do about it. Pure. */
 
-import type { StatusDocument, Wait, Why } from '#src/api/types/status.ts';
+import type { StatusDocument, Why } from '#src/api/types/status.ts';
 import { type Sight, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { byWhom, isToReboot, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
+import { concerns, hasCode } from '#src/conditions/catalog.ts';
+import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
+import { wayBack } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { wayBack } from '#src/conditions/way-back.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -31,17 +34,17 @@ export interface Finding extends Pick<Why, 'is' | 'since' | 'because'> {
 
 export function whyNode(node: NodeConfig, input: WhyInput): Why {
   const found = judge(node, input);
-  const { waits } = input.status;
+  const waits = waitsOf(input.status);
   // What is waited for with a command about this node: a reboot, too many fences, a node to be let in ...
-  const own = waits.filter(({ steps = [] }) => steps.some((step) => isAbout(step, node.name)));
+  const own = waits.filter(({ steps }) => steps.some((step) => isAbout(step, node.name)));
   const known = new Set(found.next.flatMap(({ steps }) => steps.map(typed)));
-  const others = own.filter(({ steps = [] }) => !steps.every((step) => known.has(typed(step))));
+  const others = own.filter(({ steps }) => !steps.every((step) => known.has(typed(step))));
   return {
     about: 'node',
     name: node.name,
     is: found.is,
     since: found.since,
-    because: [...new Set([...found.because, ...others.map(({ what }) => what)])],
+    because: [...new Set([...found.because, ...others.map(({ text }) => text)])],
     next: [...found.next, ...others.map(endOf)],
     known: fenceFacts(node.id, input),
   };
@@ -95,43 +98,29 @@ function member(
   found: Pick<Finding, 'since' | 'because'>,
 ): Finding {
   const shown = status.nodes.find((one) => one.id === id);
-  const warned = warningsAbout(name, status);
+  const warnings = warningsOf(status).filter((warning) => concerns(warning, name));
+  const advised = warnings.filter(({ steps }) => steps.length > 0);
+  const problems = warnings.filter(({ steps }) => steps.length === 0).map(({ text }) => text);
   const links = (shown?.links ?? [])
-    .filter((link) => !link.up && !warned.next.some(({ text }) => text.startsWith(`link ${link.name}: `)))
+    .filter((link) => !link.up && !advised.some((warning) => warning.link === link.name))
     .map((link) => `${link.name} is down: ${link.reason}`);
   const fencing = shown?.fencing?.armed === 'no' ? [`it could not be fenced now: ${shown.fencing.why}`] : [];
   const standby = standbyDirective(ledger, id);
-  // Another warning says what the standby means.
-  const others = warned.next.filter(
-    ({ text }) => standby === undefined || !text.startsWith(`${name} is in standby`),
-  );
+  // The answer explains the standby itself.
+  const others = advised
+    .filter((warning) => !hasCode(warning, 'node.standby'))
+    .map(({ text, steps }) => ({ text, steps }));
   // One that is to reboot is waited for, which says how that ends, and how it is called off.
   if (standby === undefined || isToReboot(standby)) {
-    const because = [...found.because, ...links, ...warned.because, ...fencing];
+    const because = [...found.because, ...links, ...problems, ...fencing];
     return { is: 'is a member', since: found.since, because, next: others };
   }
   return {
     is: 'is a member in standby',
     since: standby.since,
-    because: [`put there${byWhom(standby)}: it takes no services`, ...links, ...warned.because, ...fencing],
+    because: [`put there${byWhom(standby)}: it takes no services`, ...links, ...problems, ...fencing],
     next: [backFromStandby(name, standby), ...others],
   };
-}
-
-/** What the warnings of status say of a node; those that propose something tell first what is wrong. */
-function warningsAbout(
-  name: string,
-  { warnings, advice = [] }: WhyInput['status'],
-): Pick<Finding, 'because' | 'next'> {
-  const about = warnings.filter((text) => {
-    const { node = name } = advice.find(({ warning }) => warning === text) ?? {};
-    return node === name && text.split(/[^\w.-]+/).includes(name);
-  });
-  const next = about.flatMap((text) => {
-    const steps = advice.find(({ warning }) => warning === text)?.steps ?? [];
-    return steps.length === 0 ? [] : [{ text, steps }];
-  });
-  return { because: about.filter((text) => next.every((one) => one.text !== text)), next };
 }
 
 /**
@@ -142,14 +131,14 @@ export function blindness({ view, status }: WhyInput): Pick<Finding, 'because' |
   if (view !== undefined && status.view?.quorate !== false) return undefined;
   const reason = status.view?.reason ?? '';
   const why = view === undefined ? 'is in no view of the cluster' : `has no quorum (${reason})`;
-  const waits = status.waits.slice(0, MOST_WAITS);
-  return { because: [`${status.node} ${why}`, ...waits.map(({ what }) => what)], next: waits.map(endOf) };
+  const waits = waitsOf(status).slice(0, MOST_WAITS);
+  return { because: [`${status.node} ${why}`, ...waits.map(({ text }) => text)], next: waits.map(endOf) };
 }
 
 const MOST_WAITS = 3;
 
-export function endOf({ ends, steps = [] }: Wait): Advice {
-  return { text: /^run\b/.test(ends) ? `to end it, ${ends}` : `ends when: ${ends}`, steps };
+function endOf({ ends = [], steps }: Condition): Advice {
+  return { text: `${ends[0]?.manual ? 'to end it,' : 'ends when:'} ${alternatives(ends).text}`, steps };
 }
 
 function one(all: readonly string[]): string {

@@ -2,7 +2,10 @@
  * Keeps ready on this node what its services need for a start, whether they run here or not (Agent.groundwork), and
  * knows what is missing. It waits for no peer: unless `forbids` says so, a disk is connected before the node is a member.
  */
+
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
@@ -28,7 +31,7 @@ export interface GroundworkKeeper extends Groundworks {
   /** Takes up the services of a configuration; those that are unchanged go on. */
   follow(services: readonly ServiceConfig[]): void;
   /** Reasons for which something could not be made ready, one sentence each. */
-  warnings(): readonly string[];
+  warnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -235,8 +238,8 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     warnings: () =>
       [...all.values()]
         .filter(({ problem }) => problem !== '')
-        .map(
-          ({ service, resource, problem }) => `${resource.id} of ${service} is not ready here: ${problem}`,
+        .map(({ service, resource, problem }) =>
+          condition('resource.not-ready', { service, resource: resource.id, cause: problem }),
         ),
     stop() {
       for (const kept of all.values()) end(kept);

@@ -1,4 +1,5 @@
 /** Runs services on this node: carries out the orders of the cluster, monitors what runs, and knows what may run. */
+import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
@@ -8,7 +9,7 @@ import { type HostObjection, hostObjections, stillApplies } from './host-objecti
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
 import { controlGuests, lendBeneath } from './migration.ts';
-import { createMonitoring, degradedText } from './monitoring.ts';
+import { createMonitoring } from './monitoring.ts';
 import { createJournal } from './operation-journal.ts';
 import { createPerformer, type Local, step } from './order-performer.ts';
 import {
@@ -237,15 +238,17 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     idle: () => [...locals.values()].every(({ orders }) => orders.idle()),
     warnings: () => {
       const problem = journal.problem();
-      const noted =
-        problem === undefined
-          ? []
-          : [`operations cannot be noted on disk, so nothing is started here: ${problem}`];
+      const noted = problem === undefined ? [] : [condition('journal.write-failed', { cause: problem })];
       const refused = [...against.values()]
         .flat()
         .filter((one) => stillApplies(one, configured.get(one.service)))
-        .map(({ service, why }) => `${service}: ${why}`);
-      return [...noted, ...refused, ...groundwork.warnings(), ...monitoring.degraded().map(degradedText)];
+        .map(({ service, why }) => condition('service.host-unfit', { service, cause: why }));
+      const degraded = monitoring
+        .degraded()
+        .map(({ service, resource, reason, progress }) =>
+          condition('resource.degraded', { service, resource, cause: reason, progress: progress?.words }),
+        );
+      return [...noted, ...refused, ...groundwork.warnings(), ...degraded];
     },
     degraded: monitoring.degraded,
     close: async () => {

@@ -1,4 +1,5 @@
 /** Interface to the services on this node, and the events they report. Implemented by local-services.ts. */
+
 import type {
   AgentRegistry,
   GuestAction,
@@ -7,6 +8,7 @@ import type {
   MigrationTarget,
   Unready,
 } from '#src/agents/agent.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Clock, Commands, Files, Log, Millis } from '#src/host/ports.ts';
 import type { LocalState, ServicePart } from '#src/resources/service-entry.ts';
@@ -96,7 +98,7 @@ export interface LocalServices {
   /** Whether no operation is in progress or queued. */
   idle(): boolean;
   /** Standing problems in words (the disk is full ...). */
-  warnings(): readonly string[];
+  warnings(): readonly Condition[];
   /** Resources that run here, but not well; `warnings` has them, too. */
   degraded(): readonly Degraded[];
   /** Ends the monitoring, drops queued operations, lets those in progress go on. Services keep running. */

@@ -109,9 +109,3 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       [...degraded.values()].filter(({ service, resource }) => sessions.get(service)?.has(resource) === true),
   };
 }
-
-/** One sentence for people. */
-export function degradedText({ service, resource, reason, progress }: Degraded): string {
-  const what = resource === service ? resource : `${resource} of ${service}`;
-  return `${what} runs here, but not well: ${reason}${progress === undefined ? '' : ` (${progress.words})`}`;
-}

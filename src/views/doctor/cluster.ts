@@ -1,14 +1,17 @@
 /** Judges the cluster by the status documents of its members: who is missing, fencing, links, what is waited for. Pure. */
 
-import type { NodeStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
+import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { alternatives } from '#src/conditions/advise.ts';
+import { concerns, hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf, legacyIdentity } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import type { Area } from '#src/conditions/types.ts';
+import type { Area, Condition } from '#src/conditions/types.ts';
 import { listed } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { whyAway } from '../status/nodes.ts';
-import { asStep, type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
+import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { linkFindings, linksWell } from './links.ts';
 import { serviceFindings, servicesWell } from './services.ts';
 
@@ -24,15 +27,45 @@ export function clusterFindings(status: StatusDocument, all: readonly StatusDocu
     ...status.nodes.flatMap((node) => standby(node, status)),
     ...serviceFindings(status),
     ...linkFindings(all),
-    ...once(all.flatMap((one) => one.waits.flatMap((wait) => waited(wait, one)))),
-    ...once(
-      all.flatMap((one) =>
-        one.warnings
-          .filter((text) => !isToldOtherwise(text, all))
-          .flatMap((text) => warned(text, one, status)),
-      ),
-    ),
+    ...distinct(all).flatMap(([one, reporter]) => {
+      if (hasOwnFinding(one, reporter, status, all)) return [];
+      return one.kind === 'wait' ? waited(one, reporter) : warned(one, reporter);
+    }),
   ];
+}
+
+/** Each condition once, with the status of the first member that reports it. */
+function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition, StatusDocument])[] {
+  const isTyped = all.every(({ conditions }) => conditions !== undefined);
+  const seen = new Set<string>();
+  return all.flatMap((status) => {
+    const identity = (one: Condition): string => {
+      const { code, kind, node = kind === 'warning' ? status.node : '', service, resource, device } = one;
+      if (!isTyped) return legacyIdentity(one);
+      // Both members report a split brain, and neither is the one that it is about.
+      return [code, hasCode(one, 'drbd.split-brain') ? '' : node, service, resource, device].join('\n');
+    };
+    const fresh = conditionsOf(status).filter(
+      (one) => !seen.has(identity(one)) && !all.some(({ node }) => node === one.reportedBy),
+    );
+    for (const one of fresh) seen.add(identity(one));
+    return fresh.map((one) => [one, status] as const);
+  });
+}
+
+/** Whether another check of doctor reports the condition, usually in more detail. */
+function hasOwnFinding(
+  one: Condition,
+  reporter: StatusDocument,
+  asked: StatusDocument,
+  all: readonly StatusDocument[],
+): boolean {
+  if (hasCode(one, 'clock.skew')) return all.length > 1;
+  // Both sides report that the other one uses a different version.
+  if (hasCode(one, 'config.version-differs')) return reporter.node !== asked.node;
+  if (hasCode(one, 'fence.device-failed'))
+    return reporter.nodes.some((node) => node.name === one.node && isUnarmed(node));
+  return one.link !== undefined || hasCode(one, 'service.frozen', 'service.flapping', 'node.standby');
 }
 
 /** A lost node is waited for: that says more. */
@@ -84,13 +117,6 @@ function isToReboot({ reboot }: NodeStatus): boolean {
   return reboot?.failed === null;
 }
 
-/** Whether the wait is for the end of what an operator has ordered: it began with the order. */
-function isMeant({ since }: Wait, { locked, maintenance, nodes, at }: StatusDocument): boolean {
-  const reboots = nodes.filter(isToReboot).map(({ reboot }) => reboot);
-  const orders = [locked, maintenance, ...nodes.map(({ standby }) => standby), ...reboots];
-  return at - since < FORGOTTEN && orders.some((said) => said?.since === since);
-}
-
 /** A node that is empty waits for nothing any more, and takes nothing either. */
 function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Finding[] {
   const { name, standby: said } = node;
@@ -101,14 +127,13 @@ function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Find
   return [{ area: 'services', severity, nodes: [name], text, since: said.since, steps }];
 }
 
-function waited(wait: Wait, status: StatusDocument): readonly Finding[] {
-  const { what, since, until, ends, steps = [] } = wait;
+function waited(wait: Condition, status: StatusDocument): readonly Finding[] {
   const { at, node, nodes, view } = status;
-  // Told with the service itself.
-  if (/ does not stay up on /.test(what)) return [];
+  const { text: what, area, since = at, until = null, ends = [], steps } = wait;
   const isComplete = view !== null && nodes.every(({ standing }) => standing === 'member');
   if (isComplete && steps.length === 0 && (until !== null || at - since < PASSING)) return [];
-  const severity = isMeant(wait, status) ? 'warning' : 'error';
+  // A wait that an operator has caused is intended until it has lasted long enough to be forgotten.
+  const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
   const typed = steps.map(commandLine);
   const rebooting = nodes.find(
     (one) => isToReboot(one) && typed.includes(commandLine(picket('online', one.name))),
@@ -118,71 +143,34 @@ function waited(wait: Wait, status: StatusDocument): readonly Finding[] {
     const { name } = rebooting;
     return [{ area: 'services', severity, nodes: [name], text: what, since, steps: [picket('why', name)] }];
   }
-  const text = steps.length === 0 ? `${what} (ends when: ${ends})` : `${what}${firstTry(wait, status)}`;
-  const area = areaOf(what);
-  const away = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && names(what, name));
+  const text =
+    steps.length === 0
+      ? `${what} (ends when: ${alternatives(ends).text})`
+      : `${what}${firstTry(wait, status)}`;
+  const away = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && concerns(wait, name));
   const otherwise = away === undefined ? fallback(area, node) : startDaemon(away.name);
   return [{ area, severity, nodes: [], text, since, steps: oneLine(steps, otherwise) }];
 }
 
 /** A node that is missed at the start may only need its daemon: nobody should look for its power switch first. */
-function firstTry({ steps = [] }: Wait, { view }: StatusDocument): string {
+function firstTry({ steps }: Condition, { view }: StatusDocument): string {
   const off = steps.flatMap(({ condition }) => (condition?.kind === 'node-is-off' ? condition.node : []));
   if (view !== null || off.length === 0) return '';
   return `; if ${listed(off)} ${off.length === 1 ? 'has' : 'have'} power, type there: systemctl start picket`;
 }
 
-function names(text: string, node: string): boolean {
-  return text.split(/[\s,:;()]+/).includes(node);
-}
-
-/** What has a finding of its own: links, services, nodes in standby; clocks, too, where the other nodes have told theirs. */
-function isToldOtherwise(text: string, all: readonly StatusDocument[]): boolean {
-  if (/^link | frozen(?: by \S+)?: not monitored| in standby(?: by \S+)?: it takes no /.test(text))
-    return true;
-  return all.length > 1 && text.startsWith('the clock of ');
-}
-
-function warned(
-  full: string,
-  { advice = [], nodes, node }: StatusDocument,
-  asked: StatusDocument,
-): readonly Finding[] {
-  // Others name the node that has told it to them.
-  const teller = nodes.find(({ name }) => full.startsWith(`${name}: `))?.name;
-  const text = teller === undefined ? full : full.slice(teller.length + 2);
-  // Both sides find that the other one uses another version.
-  if (node !== asked.node && / uses version \d+ of cluster\.xml/.test(text)) return [];
-  // Told with the node that can't be fenced.
-  const device = /^fence device \S+ of (\S+) does not work/.exec(text)?.[1];
-  if (device !== undefined && nodes.some((one) => one.name === device && isUnarmed(one))) return [];
-  const steps = advice.find(({ warning }) => warning === full)?.steps ?? [];
-  const typed = /(?:run|then): ([a-z][\w-]+ [\w ./:@-]+)$/.exec(text)?.[1];
-  const area = areaOf(text);
-  const otherwise =
-    typed !== undefined
-      ? asStep(typed, node)
-      : device !== undefined
-        ? picket('fence', device, '--test')
-        : fallback(area, /^(\S+) can't store /.exec(text)?.[1] ?? node);
-  const about = nodes.find(({ name }) => text.startsWith(`${name} `))?.name ?? teller ?? node;
-  const difference = diffFirst(steps);
-  if (difference !== undefined)
-    return [{ area, severity: 'error', nodes: [about], text, steps: [difference] }];
-  // What is over needs nobody now.
-  const severity = device === undefined && !/ stood still for /.test(text) ? 'error' : 'warning';
+function warned(warning: Condition, status: StatusDocument): readonly Finding[] {
+  const { area, node = status.node, text, summary = text, action, steps } = warning;
+  const severity = warning.severity === 'error' ? 'error' : 'warning';
   return [
-    { area, severity, nodes: [about], text: withoutWayOut(text, steps), steps: oneLine(steps, otherwise) },
+    {
+      area,
+      severity,
+      nodes: [node],
+      text: summary,
+      steps: action ? [action] : oneLine(steps, fallback(area, node)),
+    },
   ];
-}
-
-/** Whether a changed cluster.xml is to be used or dropped depends on its changes, which somebody may have left half written. */
-function diffFirst(steps: readonly Step[]): Step | undefined {
-  const [push, restore] = ['push', 'restore'].map((verb) =>
-    steps.find(({ command: [, area, word] }) => area === 'config' && word === verb),
-  );
-  if (push === undefined || restore === undefined) return undefined;
-  return asStep(['picket', 'config', 'diff', ...push.command.slice(3)], push.on);
 }
 
 function isUnarmed({ fencing: state }: NodeStatus): boolean {
@@ -201,22 +189,6 @@ function oneLine(steps: readonly Step[], otherwise: Step): readonly Step[] {
   return best === undefined ? [] : [best];
 }
 
-/** Only where a text is shown depends on this, and what is looked at when it names no command. */
-const SUBJECTS: readonly (readonly [pattern: RegExp, area: Area])[] = [
-  [/^service:|^vm:/, 'services'],
-  [/key file/, 'key file'],
-  [/^the clock of/, 'clocks'],
-  [/can't store|disk under|noted on disk|ledger/, 'disk'],
-  [/DRBD|lockspace|lock manager/, 'storage'],
-  [/cluster\.xml|config_version/, 'cluster.xml'],
-  [/fence|is recorded as off|watchdog/, 'fencing'],
-  [/witness|quorum|ping/, 'quorum'],
-];
-
-function areaOf(text: string): Area {
-  return SUBJECTS.find(([pattern]) => pattern.test(text))?.[1] ?? 'daemon';
-}
-
 function fallback(area: Area, node: string): Step {
   switch (area) {
     case 'disk':
@@ -226,12 +198,6 @@ function fallback(area: Area, node: string): Step {
     default:
       return asStep('picket status', node);
   }
-}
-
-/** The members say the same of the ledger; only times and counts in it differ. */
-function once(findings: readonly Finding[]): readonly Finding[] {
-  const same = Map.groupBy(findings, ({ text }) => text.replaceAll(/\b[\d.]+ (?=ms|s|min|h|d|times)\b/g, ''));
-  return [...same.values()].flatMap(([first]) => first ?? []);
 }
 
 export function clusterWell(status: StatusDocument): readonly Well[] {

@@ -85,12 +85,3 @@ export function stepIn(words: string, on: string): readonly Step[] {
   const found = LITERAL.exec(words)?.[0];
   return found === undefined ? [] : [asStep(found.trim(), on)];
 }
-
-/** The text without the way out that it ends with, from the last sentence or half-sentence on: that is shown as a command. */
-export function withoutWayOut(text: string, [step]: readonly Step[]): string {
-  const at = step === undefined ? -1 : text.indexOf(commandLine(step));
-  if (at < 0) return text;
-  const before = text.slice(0, at);
-  const cut = Math.max(before.lastIndexOf('; '), before.lastIndexOf('. '));
-  return before.slice(0, cut > 0 ? cut : Math.max(0, before.lastIndexOf(': '))) || text;
-}

@@ -1,32 +1,36 @@
 /** Judges the links between the nodes: down, one way only, no carrier, too narrow, late. Pure. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { listed } from '#src/conditions/words.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
 /** What says most of a link, first: one side of a broken link often knows only that it is down. */
-const TELLING: readonly RegExp[] = [/no carrier/, / does not hear /, /MTU/, / does not use it yet/];
+const MOST_SPECIFIC: readonly Code[] = [
+  'link.no-carrier',
+  'link.one-way',
+  'link.mtu',
+  'link.unbound',
+  'link.down',
+];
 
 export function linkFindings(all: readonly StatusDocument[]): readonly Finding[] {
-  const told = all.flatMap((one) =>
-    one.warnings.flatMap((text) => {
-      const link = /^link (\S+): /.exec(text)?.[1];
-      return link === undefined ? [] : [{ link, text, by: one }];
-    }),
+  const reports = MOST_SPECIFIC.flatMap((code) =>
+    all.flatMap((by) => conditionsOf(by).flatMap((fault) => (hasCode(fault, code) ? [{ fault, by }] : []))),
   );
-  const faults = [...Map.groupBy(told, ({ link }) => link)].flatMap(([link, words]): readonly Finding[] => {
-    const [best] = words.toSorted((a, b) => rank(a.text) - rank(b.text));
-    if (best === undefined) return [];
-    const steps = [look(link, best.text, best.by)];
-    return [{ area: 'links', severity: 'error', nodes: [], text: best.text, ...began(link, all), steps }];
-  });
+  const faults = [...Map.groupBy(reports, ({ fault }) => fault.link ?? '')].flatMap(
+    ([link, [best]]): readonly Finding[] => {
+      if (best === undefined) return [];
+      const steps = [look(best.fault, best.by)];
+      return [
+        { area: 'links', severity: 'error', nodes: [], text: best.fault.text, ...began(link, all), steps },
+      ];
+    },
+  );
   return [...faults, ...all.flatMap(lateness)];
-}
-
-function rank(text: string): number {
-  const found = TELLING.findIndex((pattern) => pattern.test(text));
-  return found < 0 ? TELLING.length : found;
 }
 
 /** Since when nothing is heard on the link, by whoever has heard nothing for longest. */
@@ -41,21 +45,17 @@ function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'sin
   return silences.length === 0 ? {} : { since: Math.min(...silences) };
 }
 
-function look(link: string, text: string, { nodes, node }: StatusDocument): Step {
+function look(fault: Condition, { nodes, node }: StatusDocument): Step {
   const addressOf = (name: string | undefined): string =>
     nodes
       .find((one) => one.name === name)
-      ?.links.find((one) => one.name === link)
+      ?.links.find((one) => one.name === fault.link)
       ?.address.replace(/:\d+$/, '') ?? '';
-  const dark = nodes.find(
-    ({ name }) => text.includes(`${name}: no carrier`) || text.includes(`${name} has no carrier`),
-  );
+  const dark = hasCode(fault, 'link.no-carrier') ? nodes.find(({ name }) => name === fault.node) : undefined;
   // Names the interface, which is what has to be found in the rack.
   if (dark !== undefined) return asStep(`ip -br address show to ${addressOf(dark.name)}`, dark.name);
-  const other =
-    nodes.find((one) => one.name !== node && text.includes(one.name))?.name ??
-    nodes.find(({ local }) => !local)?.name;
-  const size = text.includes('MTU') ? '-M do -s 1472 ' : '';
+  const other = fault.nodes?.find((name) => name !== node) ?? nodes.find(({ local }) => !local)?.name;
+  const size = hasCode(fault, 'link.mtu') ? '-M do -s 1472 ' : '';
   return asStep(`ping -c 3 ${size}-I ${addressOf(node)} ${addressOf(other)}`, node);
 }
 

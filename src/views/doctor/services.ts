@@ -2,9 +2,10 @@
 
 import type { MemberLook } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { withoutRemedy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { stuckText } from '../status/services.ts';
-import { type Finding, FORGOTTEN, type Well, withoutWayOut } from './finding.ts';
+import { type Finding, FORGOTTEN, type Well } from './finding.ts';
 
 export function serviceFindings(status: StatusDocument): readonly Finding[] {
   return status.services.flatMap((service) => judge(service, status));
@@ -32,7 +33,7 @@ function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly F
   };
   if (state === 'failed' || state === 'error') {
     // Disabled and enabled again it starts anew; who only disables it has forgotten it by noon.
-    const text = `${stuckText(service)}: ${withoutWayOut(why, steps)}`;
+    const text = `${stuckText(service)}: ${withoutRemedy(why, steps)}`;
     const wayOut = steps.length > 0 ? steps : [picket('explain', id)];
     found.push({ ...about, severity: 'error', text, steps: wayOut });
   } else if (unsteady !== undefined) {

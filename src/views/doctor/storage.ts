@@ -61,7 +61,7 @@ function finding(
 /** `all`: the resources of all nodes. */
 export function drbdWell(all: readonly DrbdResource[]): readonly Well[] {
   const names = new Set(all.map(({ name }) => name));
-  if (names.size === 0) return [];
+  if (names.size === 0 || all.some((resource) => judge('', resource).length > 0)) return [];
   const what = names.size === 1 ? 'one DRBD resource is' : `${names.size} DRBD resources are`;
   return [{ area: 'storage', text: `${what} connected and up to date` }];
 }

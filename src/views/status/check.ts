@@ -109,7 +109,7 @@ function worries(status: StatusDocument): readonly string[] {
     ...newWarnings(
       status,
       frozen.map(({ id }) => picket('thaw', id)),
-    ),
+    ).map(({ text }) => text),
   ];
 }
 

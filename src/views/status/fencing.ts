@@ -2,6 +2,8 @@
 
 import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { listed } from '#src/conditions/words.ts';
@@ -54,9 +56,7 @@ export function toBeFenced({ nodes, view, node }: StatusDocument): readonly Node
 /** A sentence for each that could not be fenced now. What a warning says of a device is not said again. */
 export function unarmed(status: StatusDocument, palette: Palette): Rows {
   const told = new Set(
-    (status.advice ?? []).flatMap(({ node, deviceFault }) =>
-      deviceFault === undefined || node === undefined ? [] : [node],
-    ),
+    conditionsOf(status).flatMap((one) => (hasCode(one, 'fence.device-failed') ? [one.node] : [])),
   );
   return toBeFenced(status).flatMap(({ name, standing, fencing }): Rows => {
     if (fencing === undefined || fencing.armed === 'yes') return [];

@@ -1,6 +1,7 @@
 /** The nodes of `picket status`: who is in, since when, how each link is, and why when something is wrong. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Paint, Palette } from '#src/views/columns.ts';
@@ -18,12 +19,9 @@ function isCalm(node: NodeStatus): boolean {
   return standingText(node) === 'member' && node.links.every(({ up }) => up) && nodeWhy(node) === '';
 }
 
-/** A sentence for each node. `told`: warnings on the same screen; a link that one of them explains needs no words here. */
-export function nodeSentences(
-  status: StatusDocument,
-  palette: Palette,
-  told: readonly string[],
-): readonly (readonly Cell[])[] {
+/** A sentence for each node. It omits the reasons for links that a warning on the same screen explains. */
+export function nodeSentences(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
+  const told = conditionsOf(status).flatMap(({ link }) => link ?? []);
   // A link has two ends: beside a member on which one is down, "all links up" would contradict it.
   const isLinkDown = status.nodes.some(
     ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
@@ -63,8 +61,7 @@ const SILENT = ['', 'not heard', 'never heard'];
 
 /** Of a node that is away it goes without saying that its links are silent. */
 function strangeLinks({ name: node, links: all }: NodeStatus, status: StatusDocument): readonly string[] {
-  const told = [...status.warnings, ...status.waits.map(({ what }) => what)];
-  if (told.some((text) => text.includes(`${node} is alive`))) return [];
+  if (conditionsOf(status).some(({ alive }) => alive?.includes(node))) return [];
   const strange = all.filter(({ up, reason }) => !up && !SILENT.includes(reason));
   return byReason(strange.map(({ name, reason }) => [name, reason]));
 }
@@ -154,7 +151,7 @@ function reasons(node: NodeStatus): readonly string[] {
 function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] = []): readonly string[] {
   return byReason(
     all.flatMap(({ name, up, silentFor, reason }): readonly (readonly [string, string])[] => {
-      if (up || told.some((text) => text.startsWith(`link ${name}: `))) return [];
+      if (up || told.includes(name)) return [];
       if (local) return [[name, reason]];
       const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
       return [[name, SILENT.includes(reason) ? silent : `${reason}, ${silent}`]];

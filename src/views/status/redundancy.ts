@@ -2,14 +2,16 @@
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { wayBack } from '#src/conditions/way-back.ts';
+import { wayBack } from '#src/conditions/remedies.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 
 /** One line when nodes are away, or when the next failure would leave none; undefined when all are here. */
 export function redundancy(status: StatusDocument): Advice | undefined {
-  const { view, nodes, at, advice = [] } = status;
+  const { view, nodes, at } = status;
   if (view === null || nodes.length < 2) return undefined;
   const away = nodes.filter(({ name }) => !view.members.includes(name));
   const resting = nodes.filter(({ name, standby }) => view.members.includes(name) && standby !== undefined);
@@ -26,7 +28,13 @@ export function redundancy(status: StatusDocument): Advice | undefined {
   });
   // One that is alive and can't be understood has a warning, which says what helps.
   const ways = missing
-    .filter(({ name }) => !advice.some((one) => one.node === name && one.deviceFault === undefined))
+    .filter(
+      ({ name }) =>
+        !conditionsOf(status).some(
+          (one) =>
+            one.node === name && hasCode(one, 'node.unreadable', 'node.other-key', 'daemon.restarting'),
+        ),
+    )
     .map((node) => ownFault(node, status) ?? endOf(node, away.includes(node)));
   const text = `${isAlone ? 'no redundancy: ' : ''}${words.join(', ')}`;
   return ways.reduce((all, way) => advise`${all}${way}`, advise`${text}`);

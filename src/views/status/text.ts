@@ -1,8 +1,9 @@
 /** `picket status` in text: first what is wrong or waited for, then what runs where. Pure: document in, lines out. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine, type Step } from '#src/conditions/step.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Look } from '#src/views/columns.ts';
 import { type Cell, columns, wrap } from '../columns.ts';
@@ -73,7 +74,7 @@ function shortTables(status: StatusDocument, look: Look): readonly Section[] {
   );
   return [
     services(status, look),
-    nodes === undefined ? table('Nodes', nodeSentences(status, palette, status.warnings), look) : [],
+    nodes === undefined ? table('Nodes', nodeSentences(status, palette), look) : [],
     fencing === undefined ? table('Fencing', unarmed(status, palette), look) : [],
     lockspaces === undefined ? table('Lockspaces', lockspaceRows(status, palette), look) : [],
     columns(lines, width, 0),
@@ -98,9 +99,9 @@ function services(status: StatusDocument, look: Look): Section {
 }
 
 /** Services that a warning calls frozen, with the way out. */
-function frozenInWarnings({ services, advice = [] }: StatusDocument): readonly string[] {
-  const typed = new Set(advice.flatMap(({ steps = [] }) => steps.map(commandLine)));
-  return services.flatMap(({ id }) => (typed.has(commandLine(picket('thaw', id))) ? [id] : []));
+function frozenInWarnings(status: StatusDocument): readonly string[] {
+  const isWarned = conditionsOf(status).some((one) => hasCode(one, 'service.frozen'));
+  return status.services.flatMap(({ id, frozen }) => (isWarned && frozen ? [id] : []));
 }
 
 function header(status: StatusDocument, { palette, width }: Look): readonly string[] {

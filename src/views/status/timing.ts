@@ -1,6 +1,8 @@
 /** `picket status --timing`: how heartbeats come, and what warntime and deadtime would fit. Pure. */
 
 import type { Percentiles, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Look } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
 
@@ -11,7 +13,8 @@ const CHANGE = [
   '  when picket status shows all nodes as members again: picket config push /etc/picket/cluster.xml',
 ];
 
-export function timingText({ timing, node, warnings }: StatusDocument, { palette, width }: Look): string {
+export function timingText(status: StatusDocument, { palette, width }: Look): string {
+  const { timing, node } = status;
   if (timing === undefined) return 'this picketd does not measure its heartbeats: it is of an older version';
   const { keepalive, warntime, deadtime, longestPause, failedSends, links, proposal } = timing;
   const head = ['From', 'Link', 'Heartbeats', 'Round trip', '', '', 'Late by', '', ''];
@@ -33,7 +36,8 @@ export function timingText({ timing, node, warnings }: StatusDocument, { palette
     `  in use:   keepalive ${ms(keepalive)}, warntime ${ms(warntime)}, deadtime ${ms(deadtime)}`,
   ];
   // Repeat this warning here: it is no matter of time, but whoever looks at the timings looks for it.
-  for (const text of warnings) if (text.includes('(MTU?)')) lines.push(`  ${palette.careful(text)}`);
+  for (const one of conditionsOf(status))
+    if (hasCode(one, 'link.mtu')) lines.push(`  ${palette.careful(one.text)}`);
   if (proposal === null) return [...lines, '  proposed: not yet, too little has been measured'].join('\n');
   const fits = proposal.warntime <= warntime && proposal.deadtime <= deadtime;
   const verdict = fits

@@ -1,7 +1,11 @@
 /** The top of `picket status`: what has failed, what is waited for, and warnings; each cause once. Pure. */
 
-import type { ServiceStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { type Advice, alternatives } from '#src/conditions/advise.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Look } from '#src/views/columns.ts';
@@ -44,47 +48,45 @@ export function sameFailures(status: StatusDocument): readonly Told<ServiceStatu
 
 export function waits(status: StatusDocument, look: Look): readonly string[] {
   const { palette, width, all } = look;
-  const same = all === true ? status.waits.map((first) => ({ first, others: [] })) : sameWaits(status);
+  const same = all === true ? waitsOf(status).map((first) => ({ first, others: [] })) : sameWaits(status);
   const lines = same
     .slice(0, all === true ? undefined : TOLD)
     .flatMap(({ first, others }) => [
-      ...columns([[{ text: first.what, paint: palette.careful }]], width, 2),
+      ...columns([[{ text: first.text, paint: palette.careful }]], width, 2),
       ...columns([...also(others, 'also:'), ...waitRows(first, status.at)], width, 4),
     ]);
   return section('WAITING', palette.careful, [...lines, ...more(same.length, look)]);
 }
 
 /** Waits with the same cause and the same end are one. */
-export function sameWaits(status: StatusDocument): readonly Told<Wait>[] {
-  return together(inOrder(status), ({ what, ends }) => `${what}\n${ends}`);
+export function sameWaits(status: StatusDocument): readonly Told<Condition>[] {
+  return together(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
 }
 
 /** Migrations last: they go on by themselves. */
-function inOrder({ waits: listed, services }: StatusDocument): readonly Wait[] {
-  const moving = new Set(services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
-  const isMoving = ({ service = '' }: Wait): boolean => moving.has(service);
+function inOrder(status: StatusDocument): readonly Condition[] {
+  const listed = waitsOf(status);
+  const moving = new Set(status.services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
+  const isMoving = ({ service = '' }: Condition): boolean => moving.has(service);
   return [...listed.filter((wait) => !isMoving(wait)), ...listed.filter(isMoving)];
 }
 
-/** Stands between the ways in which a wait can end, each of which gets a line of its own. */
-const ALTERNATIVE = '; or, ';
-
-/** The ways in which a wait ends, each with the words before it. */
-export function waysOut({ ends }: Wait): readonly { readonly title: string; readonly text: string }[] {
-  return ends.split(ALTERNATIVE).map((text, index) => {
-    // What only an operator ends, such as a lock, comes as `run: ...`.
-    const first = /^run\b/.test(text) ? 'to end it:' : 'ends when:';
-    return { title: index === 0 ? first : 'or:', text };
-  });
+/** The ways in which a wait ends, each with its label. */
+export function waysOut({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
+  return ends.map(({ text, steps, manual }, index) => ({
+    title: index > 0 ? 'or:' : manual ? 'to end it:' : 'ends when:',
+    text,
+    steps,
+  }));
 }
 
 /** A time at which something is only tried again must not be read as the end of the trouble. */
-export function untilTitle({ retries }: Wait): string {
+export function untilTitle({ retries }: Condition): string {
   return retries === true ? 'next try' : 'until';
 }
 
-function waitRows(wait: Wait, now: number): Rows {
-  const { since: from, until, steps } = wait;
+function waitRows(wait: Condition, now: number): Rows {
+  const { since: from = now, until = null, steps } = wait;
   const end =
     until === null || until <= now
       ? ''
@@ -96,12 +98,13 @@ function waitRows(wait: Wait, now: number): Rows {
 }
 
 export function warnings(status: StatusDocument, look: Look): readonly string[] {
-  const told = look.all === true ? status.warnings : newWarnings(status);
-  const rows = told.slice(0, look.all === true ? undefined : TOLD).map((text): readonly Cell[] => {
-    const { steps, since: from } = status.advice?.find(({ warning }) => warning === text) ?? {};
-    const when = from === undefined ? '' : ` [since ${since(from, status.at)}]`;
-    return [{ text: '!' }, { text: `${text}${when}`, steps }];
-  });
+  const told = look.all === true ? warningsOf(status) : newWarnings(status);
+  const rows = told
+    .slice(0, look.all === true ? undefined : TOLD)
+    .map(({ text, steps, since: from }): readonly Cell[] => {
+      const when = from === undefined ? '' : ` [since ${since(from, status.at)}]`;
+      return [{ text: '!' }, { text: `${text}${when}`, steps }];
+    });
   return section('WARNINGS', look.palette.careful, [
     ...columns(rows, look.width, 2),
     ...more(told.length, look),
@@ -112,18 +115,18 @@ export function warnings(status: StatusDocument, look: Look): readonly string[] 
  * Without those about a fence device that a wait names as the cause (its node is lost, and can't be fenced), and without
  * those whose way out stands above: in the line about redundancy, or in `said`.
  */
-export function newWarnings(status: StatusDocument, said: readonly Step[] = []): readonly string[] {
-  const { warnings: all, advice = [], waits: listed } = status;
+export function newWarnings(status: StatusDocument, said: readonly Step[] = []): readonly Condition[] {
+  const listed = waitsOf(status);
   const above = new Set([...(redundancy(status)?.steps ?? []), ...said].map(commandLine));
-  const told = advice.flatMap(({ warning, node, deviceFault, steps = [] }) => {
-    if (listed.some((wait) => isSameLook(wait.steps ?? [], steps))) return [warning];
-    if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return [warning];
-    const isTold =
-      deviceFault !== undefined &&
-      listed.some(({ what }) => what.startsWith(`${node} is lost`) && what.includes(deviceFault));
-    return isTold ? [warning] : [];
+  return warningsOf(status).filter((warning) => {
+    const { node, cause, steps } = warning;
+    if (listed.some((wait) => isSameLook(wait.steps, steps))) return false;
+    if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
+    if (!hasCode(warning, 'fence.device-failed') || cause === undefined) return true;
+    return !listed.some(
+      (wait) => wait.area === 'fencing' && wait.node === node && wait.cause?.includes(cause) === true,
+    );
   });
-  return all.filter((text) => !told.includes(text));
 }
 
 /** Whether both propose the very same on the same hosts, and nothing else: they are about one cause then. */
@@ -134,7 +137,7 @@ function isSameLook(a: readonly Step[], b: readonly Step[]): boolean {
 }
 
 /** What says the same of several services becomes one. `words`: everything that has to be the same but for their ids. */
-function together<T extends { readonly service?: string }>(
+function together<T extends { readonly service?: string | undefined }>(
   all: readonly T[],
   words: (one: T) => string,
 ): readonly Told<T>[] {

@@ -3,10 +3,11 @@
  * wait for its fence, and what goes on by itself comes last. Pure.
  */
 
-import type { ServiceStatus, StatusDocument, Wait } from '#src/api/types/status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { commandLine, type Step } from '#src/conditions/step.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import { aftermath, failoverLine } from '#src/views/status/failover.ts';
@@ -80,12 +81,8 @@ function failed({ first, others }: Told<ServiceStatus>, { at }: StatusDocument):
   };
 }
 
-function waiting({ first, others }: Told<Wait>, tone: Tone, { at }: StatusDocument): Trouble {
-  const { what, since, until, steps = [] } = first;
-  const ways = waysOut(first);
-  const isIn = (text: string) => (step: Step) => text.includes(commandLine(step));
-  // What no text names is proposed at the end.
-  const unnamed = steps.filter((step) => !ways.some(({ text }) => isIn(text)(step)));
+function waiting({ first, others }: Told<Condition>, tone: Tone, { at }: StatusDocument): Trouble {
+  const { text: what, since = at, until = null } = first;
   return {
     ...plain(`wait ${first.service ?? since}`, tone),
     what: [what],
@@ -95,23 +92,19 @@ function waiting({ first, others }: Told<Wait>, tone: Tone, { at }: StatusDocume
       until === null || until <= at
         ? ''
         : `${untilTitle(first)} ${clockTime(until, at)} (${duration(until - at)} left)`,
-    ways: ways.map(({ title, text }, index) => ({
-      title,
-      text: wordsOf(text, [...steps.filter(isIn(text)), ...(index === ways.length - 1 ? unnamed : [])]),
-    })),
+    ways: waysOut(first).map(({ title, text, steps }) => ({ title, text: wordsOf(text, steps) })),
   };
 }
 
 /** What waits for a lost node, or for any view of the cluster, is an outage; a migration goes on by itself. */
-function toneOf({ what, service }: Wait, { view, nodes, services }: StatusDocument): Tone {
+function toneOf({ node, service }: Condition, { view, nodes, services }: StatusDocument): Tone {
   if (view === null) return 'bad';
-  if (nodes.some(({ name, standing }) => standing === 'lost' && what.startsWith(`${name} `))) return 'bad';
+  if (nodes.some(({ name, standing }) => standing === 'lost' && name === node)) return 'bad';
   return services.some(({ id, state }) => id === service && state === 'migrating') ? 'plain' : 'careful';
 }
 
 function warnings(status: StatusDocument): readonly Trouble[] {
-  return newWarnings(status).map((text) => {
-    const { steps, since } = status.advice?.find(({ warning }) => warning === text) ?? {};
+  return newWarnings(status).map(({ text, steps, since }) => {
     return {
       ...plain(`warning ${text.slice(0, 40)}`, 'careful'),
       what: wordsOf(text, steps),

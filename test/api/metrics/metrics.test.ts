@@ -1,4 +1,5 @@
 /** What Prometheus reads: the status and the events of a node as metrics, on its sockets and over TCP. */
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,6 +8,7 @@ import { metricsText } from '#src/api/metrics/exposition.ts';
 import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import { serveMetrics } from '#src/api/metrics/metrics-server.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { memoryCluster } from '../memory-cluster.ts';
@@ -200,6 +202,7 @@ test('every metric of the catalogue is told, where there is something to tell', 
       since: null,
       why: '',
     },
+    conditions: [condition('watchdog.plain-file', {})],
     degraded: [{ service: 'vm:a', resource: 'drbd:r0', why: '', percent: 40 }],
     timing: {
       keepalive: 1_000,

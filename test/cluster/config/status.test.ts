@@ -1,7 +1,9 @@
 /** What status says of services that do not follow cluster.xml yet. */
+
 import { expect, test } from 'vitest';
 import { configWaits } from '#src/cluster/config/status.ts';
 import { CONFIG_KEY } from '#src/cluster/ledger/config-record.ts';
+import { asWait } from '#src/conditions/catalog.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
 
@@ -13,7 +15,7 @@ test.each([
   const value = { version: 2, digest: 'd', at: 5, by: 'me', why: '', changing };
   const ledger = ledgerOf(record(CONFIG_KEY, value), record('node:2', nodeEntry(standing)));
   const config = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
-  expect(configWaits(ledger, config)).toMatchObject([
+  expect(configWaits(ledger, config).map(asWait)).toMatchObject([
     { what: 'service:web is changed by version 2 of cluster.xml', ends },
   ]);
 });

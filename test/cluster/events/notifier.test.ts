@@ -142,8 +142,8 @@ test('one that fails is a warning and an event, once, and is not told of its own
   await script(folder, `echo $PICKET_EVENT $PICKET_DROPPED >>${folder}/told; test -e ${folder}/mended`);
   for (const name of ['node.lost', 'node.fenced'] as const) events.emit({ ...LOST, name });
   await fileHas(`${folder}/told`, 2);
-  await until('it is known', () => notifier.warnings()[0]?.includes('2 events were not told') === true);
-  expect(notifier.warnings()).toEqual([
+  await until('it is known', () => notifier.warnings()[0]?.text.includes('2 events were not told') === true);
+  expect(notifier.warnings().map(({ text }) => text)).toEqual([
     `notify ${folder}/tell fails: it exited with 1; 2 events were not told`,
   ]);
   expect(names().filter((name) => name.startsWith('notify.'))).toEqual(['notify.failed']);
@@ -196,7 +196,7 @@ test.each([
   }));
   events.emit(LOST);
   await until('it is known', () => notifier.warnings().length > 0);
-  expect(notifier.warnings()[0]).toBe(
+  expect(notifier.warnings()[0]?.text).toBe(
     `notify ${new URL(url).origin}/... fails: ${said}; 1 event was not told`,
   );
   expect(told).toHaveLength(1);

@@ -99,7 +99,7 @@ test('it waits for a majority, and nothing starts before', async () => {
   await wind(one.clock, 10);
   expect(one.calls).toEqual([]);
   expect(one.controller.forbidsStart()).toBe('the unfencing of node1 has not finished (san)');
-  expect(one.controller.waits()[0]?.what).toContain('no member of a view with a majority yet');
+  expect(one.controller.waits()[0]?.text).toContain('no member of a view with a majority yet');
   one.quorate = true;
   await wind(one.clock, 1);
   expect(one.calls).toHaveLength(1);
@@ -116,7 +116,7 @@ test('it is tried again after 1, 2, 4 ... 60 s until it succeeds; the same failu
   one.controller.follow();
   await settled();
   expect(one.controller.state()).toMatchObject({ ok: false, why: 'san: no such lun [exit code 1]' });
-  expect(one.controller.waits()[0]?.what).toBe(
+  expect(one.controller.waits()[0]?.text).toBe(
     'node1 gives itself back what its fence took (san): failed once: san: no such lun [exit code 1]; next try in 1 s',
   );
   await wind(one.clock, 190);

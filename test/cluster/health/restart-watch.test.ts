@@ -1,8 +1,9 @@
 /** A daemon that does not stay up is told of on the other nodes; a few planned restarts are not. */
+
 import { expect, test } from 'vitest';
-import { createRestartWatch, restartsText } from '#src/cluster/health/restart-watch.ts';
-import { readWarnings } from '#src/cluster/ledger/warning-records.ts';
+import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
 import { untold } from '#src/cluster/status/warnings.ts';
+import { condition } from '#src/conditions/catalog.ts';
 
 const MINUTE = 60_000;
 
@@ -39,8 +40,7 @@ test('starts of another boot, and such as are far apart, are no series', () => {
 });
 
 test('what that node says of it itself counts instead, in whatever words', () => {
-  const own = { ...restartsText('n2', 9), text: 'as a later version puts it' };
-  const told = readWarnings(JSON.stringify({ warnings: [own] }))?.warnings ?? [];
-  const other = restartsText('n3', 3);
-  expect(untold([restartsText('n2', 3), other], told)).toEqual([other]);
+  const restarts = (node: string, count: number) => condition('daemon.restarting', { node, count });
+  const own = { ...restarts('n2', 9), text: 'as a later version puts it' };
+  expect(untold([restarts('n2', 3), restarts('n3', 3)], [own])).toEqual([restarts('n3', 3)]);
 });

@@ -147,7 +147,7 @@ test('nobody held them, and that could not be noted: they count as stopped also 
     log: SILENT,
   });
   await done(keeper.follow());
-  expect(keeper.warnings()).toEqual(['lock manager: the disk is full']);
+  expect(keeper.warnings().map(({ text }) => text)).toEqual(['lock manager: the disk is full']);
   isFull = false;
   await timeline.run(10_000, () => {});
   expect(looks).toBe(2);

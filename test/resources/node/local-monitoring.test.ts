@@ -94,7 +94,7 @@ it('what runs, but not well, is news once; how far that has come is shown', asyn
   const registry = createRegistry([{ ...own, monitor: syncs }]);
   const daemon = bed.daemon([web(program('disk', {}, every(10)))], { registry });
   await daemon.start(WEB);
-  await until('some progress', () => daemon.warnings().some((text) => text.endsWith('resynced (5 %)')));
+  await until('some progress', () => daemon.warnings().some(({ text }) => text.endsWith('resynced (5 %)')));
   expect(bed.events.filter(({ type }) => type === 'degraded')).toHaveLength(1);
 });
 

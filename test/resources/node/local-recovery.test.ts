@@ -140,7 +140,7 @@ it('warns of what this host has against a service, for as long as that is config
   const daemon = bed.daemon([web(program('app'))], { registry });
   await daemon.probe(WEB);
   await until('the warning', () => daemon.warnings().length > 0);
-  expect(daemon.warnings()).toEqual([`${WEB}: ${await objection()}`]);
+  expect(daemon.warnings().map(({ text }) => text)).toEqual([`${WEB}: ${await objection()}`]);
   daemon.reconfigure([web(program('other'))]);
   expect(daemon.warnings()).toEqual([]);
 });

@@ -296,7 +296,8 @@ describe('__max_failures', () => {
     const patient = { maxFailures: 1_000_000, failureExpireTime: 3_600_000 };
     const check = `test -e ${bed.path('ok')}`;
     const daemon = bed.daemon([web({ ...program('app', { check }, every(30)), ...patient })]);
-    const warned = (): boolean => /^process:app of service:web runs here, but/.test(daemon.warnings().join());
+    const warned = (): boolean =>
+      /^process:app of service:web runs here, but/.test(daemon.warnings()[0]?.text ?? '');
     writeFileSync(bed.path('ok'), '');
     await daemon.start(WEB);
     expect(daemon.warnings()).toEqual([]);

@@ -4,15 +4,10 @@
  */
 
 import type { ControlClient } from '#src/api/client.ts';
-import {
-  type Explanation,
-  endsWhen,
-  type ServiceStatus,
-  type StatusDocument,
-  type Wait,
-} from '#src/api/types/status.ts';
-import { advise } from '#src/conditions/advise.ts';
-import { picket } from '#src/conditions/picket.ts';
+import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 
 /** States in which a service may wait for a node, or for others to stop. */
@@ -36,13 +31,8 @@ export async function withCoordinatorsWaits(
     return service === undefined ? [] : waitOf(service, one);
   });
   if (waits.length === 0) return status;
-  const known = status.waits.filter((wait) => !isReferral(wait, status));
-  return { ...status, waits: [...known, ...waits] };
-}
-
-/** Whether the wait only says which node knows more. */
-function isReferral({ steps = [] }: Wait, { view }: StatusDocument): boolean {
-  return steps.some(({ command, on }) => on === view?.coordinator && command.join(' ') === 'picket status');
+  const conditions = [...conditionsOf(status).filter((one) => !hasCode(one, 'service.undecided')), ...waits];
+  return { ...status, conditions, waits: textFields(conditions).waits };
 }
 
 function silentServices({ view, node, services, waits }: StatusDocument): readonly ServiceStatus[] {
@@ -51,12 +41,13 @@ function silentServices({ view, node, services, waits }: StatusDocument): readon
   return services.filter(({ id, state }) => WAITING.includes(state) && !told.has(id)).slice(0, ASKED);
 }
 
-function waitOf({ id, since, why }: ServiceStatus, { state, owner, waits }: Explanation): readonly Wait[] {
+function waitOf(
+  { id, since, why }: ServiceStatus,
+  { state, owner, waits }: Explanation,
+): readonly Condition[] {
   if (waits === null) return [];
   const isFailed = state === 'recovering' && owner !== null;
   const isPlaced = isFailed || state === 'starting' || state === 'stopping';
-  const cause = isFailed ? `; it has to: ${why}` : '';
-  const what = isPlaced ? `${id} ${waits}${cause}` : `${id} waits for a node: ${waits}`;
-  const ends = advise`nothing of this stands against it any more; node by node: ${picket('explain', id)}`;
-  return [{ what, service: id, since, until: null, ...endsWhen(ends) }];
+  const cause = isFailed ? `${waits}; it has to: ${why}` : waits;
+  return [condition('service.explained', { service: id, cause, isPlaced, since })];
 }

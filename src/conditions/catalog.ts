@@ -1,0 +1,110 @@
+/** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
+import type { Millis } from '#src/host/ports.ts';
+import { advise, alternatives } from './advise.ts';
+import type { Condition, Definition, Facts, TextFields, Wait } from './types.ts';
+import { WAITS } from './waits.ts';
+import { WARNINGS } from './warnings.ts';
+
+const CATALOG = { ...WARNINGS, ...WAITS };
+
+export type Code = keyof typeof CATALOG;
+
+type FactsOf<C extends Code> = Parameters<(typeof CATALOG)[C]['render']>[0] &
+  Facts &
+  (C extends keyof typeof WAITS ? { readonly since: Millis } : unknown);
+
+const PUBLISHED: readonly (keyof Facts)[] = [
+  'node',
+  'nodes',
+  'alive',
+  'service',
+  'resource',
+  'link',
+  'device',
+  'cause',
+  'since',
+  'until',
+  'retries',
+];
+
+export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition {
+  const { render }: Definition = CATALOG[code];
+  const { summary, remedy = '', action, ends } = render(facts as never);
+  const endings = ends
+    ?.map((one) => (typeof one === 'string' ? advise`${one}` : one))
+    .filter(({ text }) => text !== '');
+  const { text, steps } = advise`${summary}${remedy}`;
+  const known: Facts = facts;
+  const published = PUBLISHED.filter((name) => known[name] !== undefined && known[name] !== false);
+  return {
+    ...classify(code),
+    ...Object.fromEntries(published.map((name) => [name, known[name]])),
+    text,
+    ...(remedy !== '' && { summary: advise`${summary}`.text }),
+    steps: [...steps, ...alternatives(endings ?? []).steps],
+    ...(action && { action }),
+    ...(endings && { ends: endings }),
+  };
+}
+
+export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severity' | 'area'> {
+  const { severity, area } = CATALOG[code];
+  return { code, kind: code in WAITS ? 'wait' : 'warning', severity, area };
+}
+
+export function isCode(code: unknown): code is Code {
+  return typeof code === 'string' && Object.hasOwn(CATALOG, code);
+}
+
+/** Compares codes so that the compiler detects a misspelled one. */
+export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly Code[]): boolean {
+  return codes.some((one) => one === code);
+}
+
+export function concerns({ node, nodes = [] }: Condition, name: string): boolean {
+  return node === name || nodes.includes(name);
+}
+
+export function textFields(conditions: readonly Condition[]): TextFields {
+  const warnings = conditions.filter(({ kind }) => kind === 'warning');
+  const advice = warnings
+    .filter(({ steps, since }) => steps.length > 0 || since !== undefined)
+    .map((one) => {
+      const { text: warning, steps, since, node, cause } = one;
+      const isDevice = hasCode(one, 'fence.device-failed');
+      // Released clients omit their own advice for a node that is named here.
+      const isNamed = isDevice || hasCode(one, 'node.unreadable', 'node.other-key', 'daemon.restarting');
+      return {
+        warning,
+        steps,
+        ...(since !== undefined && { since }),
+        ...(isNamed && node !== undefined && { node }),
+        ...(isDevice && cause !== undefined && { deviceFault: cause }),
+      };
+    });
+  return {
+    waits: conditions.filter(({ kind }) => kind === 'wait').map(asWait),
+    warnings: warnings.map(({ text }) => text),
+    ...(advice.length > 0 && { advice }),
+  };
+}
+
+export function asWait({
+  text,
+  service,
+  since = 0,
+  until = null,
+  retries,
+  ends = [],
+  steps,
+}: Condition): Wait {
+  return {
+    what: text,
+    ...(service !== undefined && { service }),
+    since,
+    until,
+    ...(retries === true && { retries }),
+    ends: alternatives(ends).text,
+    ...(steps.length > 0 && { steps }),
+  };
+}

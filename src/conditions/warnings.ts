@@ -1,0 +1,483 @@
+/** The catalog of warnings: each code with its severity, area, text and remedy. `npm run reference` generates docs/conditions.md from it. */
+import { took } from '#src/config/lengths-of-time.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type Advice, advise, joined } from './advise.ts';
+import { picket } from './picket.ts';
+import { correctFile, makeRoom } from './remedies.ts';
+import { run, type Step, whenRepaired } from './step.ts';
+import type { Definition, Named, Wording } from './types.ts';
+import { by } from './words.ts';
+
+/** `description` is the sentence of the event `link.fault`. */
+type Link = Named<'link' | 'description'>;
+type Route = Link & Named<'node' | 'from' | 'to'>;
+type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
+type Guest = Named<'guest' | 'node'>;
+
+export const WARNINGS = {
+  'daemon.restarting': {
+    severity: 'error',
+    area: 'daemon',
+    meaning: 'picketd exits repeatedly and is restarted.',
+    render: ({ node, count }: Named<'node'> & { count: number }) => ({
+      summary: `picketd of ${node} does not stay up: it has ended ${count} times and was started again`,
+      // The whole journal is needed, because the process that kills picketd logs under its own unit.
+      remedy: advise`. Why, on ${node}: ${run(node, 'journalctl', '-n', '200')}`,
+    }),
+  },
+  'daemon.stalled': {
+    severity: 'warning',
+    area: 'daemon',
+    meaning: 'The host or its daemon stalled within the last hour.',
+    render: ({ node, ms, deadtime }: Named<'node'> & { ms: Millis; deadtime: Millis }) => ({
+      summary: `${node} stood still for ${took(ms)}: its host, or only its daemon. It goes on, and nothing has to be done now; but after ${took(deadtime)} (deadtime) without a sign of life it is fenced. If it happens again, look for load or swapping there`,
+      remedy: advise`; which deadtime would fit: ${picket('status', '--timing')}`,
+    }),
+  },
+  'metrics.bad-address': {
+    severity: 'error',
+    area: 'daemon',
+    meaning: 'The address for the metrics is invalid.',
+    render: causeOnly,
+  },
+  'notify.failed': {
+    severity: 'error',
+    area: 'daemon',
+    meaning: 'A notification program or webhook fails.',
+    render: ({ target, cause, dropped }: Named<'target' | 'cause'> & { dropped: number }) => ({
+      summary: `notify ${target} fails: ${cause}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not told`,
+    }),
+  },
+  'node.unreadable': {
+    severity: 'error',
+    area: 'daemon',
+    meaning:
+      'A node is alive but cannot join: its cluster name or version differs, or packets pass one way only.',
+    render: cannotJoin,
+  },
+  'node.other-key': {
+    severity: 'error',
+    area: 'key file',
+    meaning: 'A node is alive but uses another key.',
+    render: cannotJoin,
+  },
+  'fence.device-failed': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'The periodic check of a fence device fails.',
+    render(
+      facts: Named<'node' | 'device' | 'cause' | 'from'> & {
+        canTest: boolean;
+        hasView: boolean;
+        configFile: string | undefined;
+      },
+    ) {
+      const { node, device, cause, from, canTest, hasView } = facts;
+      const test = canTest ? advise`mended, it passes: ${picket('fence', node, '--test')}; ` : '';
+      // Without a view, no configuration can be pushed.
+      const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
+      return {
+        summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
+        remedy: advise`; ${test}${correct}`,
+      };
+    },
+  },
+  'fence.false-proof': {
+    severity: 'error',
+    area: 'fencing',
+    meaning: 'A node is recorded as off but still sends heartbeats.',
+    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
+      summary: `${node} is recorded as off (${cause}), yet the same daemon is heard: nothing more is started; switch ${node} off by hand and check its fence device`,
+    }),
+  },
+  'watchdog.not-armed': {
+    severity: 'error',
+    area: 'fencing',
+    meaning: 'The configured watchdog is not armed.',
+    render: ({ cause }: Named<'cause'>) => ({ summary: `the watchdog is not armed: ${cause}` }),
+  },
+  'watchdog.plain-file': {
+    severity: 'error',
+    area: 'fencing',
+    meaning: 'The watchdog is a regular file, not a device.',
+    render: (_: object) => ({ summary: 'the watchdog is a plain file: it resets nothing by itself' }),
+  },
+  'watchdog.timeout-differs': {
+    severity: 'error',
+    area: 'fencing',
+    meaning: 'A changed watchdog timeout only applies after a reboot.',
+    render: ({ active, configured }: Named<'active' | 'configured'>) => ({
+      summary: `the watchdog resets this node after ${active}, not ${configured}: it keeps its time until the host boots`,
+    }),
+  },
+  'disk.low': {
+    severity: 'error',
+    area: 'disk',
+    meaning: 'The disk that holds the state directory is full or nearly full.',
+    render: ({ node, path, isFull, find }: Named<'node' | 'path'> & { isFull: boolean; find: Step }) => ({
+      summary: `the disk under ${path} is ${isFull ? 'full' : 'nearly full'}: make room on ${node}, or the node is fenced when it has to store something`,
+      remedy: advise`. What takes most of it, often the log of a service, is shown on ${node} by: ${{ ...find, on: node }}`,
+    }),
+  },
+  'ledger.damaged': {
+    severity: 'error',
+    area: 'disk',
+    meaning: 'The stored ledger could not be loaded at startup.',
+    render: causeOnly,
+  },
+  'ledger.write-failed': {
+    severity: 'error',
+    area: 'disk',
+    meaning: 'A node cannot write its ledger.',
+    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
+      summary: `${node} can't store what the cluster decides: ${cause}`,
+      remedy: advise`; ${makeRoom(node)}`,
+    }),
+  },
+  'journal.write-failed': {
+    severity: 'error',
+    area: 'disk',
+    meaning: 'The node cannot record resource operations, so it starts no services.',
+    render: ({ cause }: Named<'cause'>) => ({
+      summary: `operations cannot be noted on disk, so nothing is started here: ${cause}`,
+    }),
+  },
+  'drbd.resume-failed': {
+    severity: 'error',
+    area: 'storage',
+    meaning: 'The I/O of a DRBD resource could not be resumed.',
+    render: ({ node, resource, proof, cause }: Named<'node' | 'resource' | 'proof' | 'cause'>) => ({
+      summary: `DRBD ${resource} is still frozen though ${proof}: ${cause}; mend that and run: drbdadm resume-io ${resource}`,
+      action: run(node, 'drbdadm', 'resume-io', resource),
+    }),
+  },
+  'drbd.split-brain': {
+    severity: 'error',
+    area: 'storage',
+    meaning: 'Both copies of a DRBD resource were used separately.',
+    render({
+      resource,
+      cause,
+      kept,
+      lost,
+      isDecided,
+    }: Named<'resource' | 'cause' | 'kept' | 'lost'> & { isDecided: boolean }) {
+      const drbdadm = (node: string, ...args: readonly string[]): Step =>
+        run(node, 'drbdadm', ...args, resource);
+      const discard = advise`${drbdadm(lost, 'secondary')}; ${drbdadm(lost, 'disconnect')}; ${drbdadm(lost, 'connect', '--discard-my-data')}`;
+      // Unlike `connect`, `adjust` also succeeds on a node that is already trying to connect.
+      const reconnect = advise`${drbdadm(kept, 'adjust')}`;
+      const summary = `DRBD ${resource} has a split brain and is not replicated: ${cause}`;
+      if (isDecided)
+        return {
+          summary,
+          remedy: advise`. To discard the copy on ${lost}, run on ${lost}: ${discard}. Then run on ${kept}: ${reconnect}`,
+        };
+      // The commands are not offered as steps, because the operator must choose the nodes.
+      return {
+        summary: `${summary}. No service starts on either copy. Decide which copy to keep, and run on the other node: ${discard.text}. Then run on the node that you keep: ${reconnect.text}`,
+      };
+    },
+  },
+  'lockspace.manager-failed': {
+    severity: 'error',
+    area: 'storage',
+    meaning: "The kernel's lock manager could not be set up.",
+    render: ({ cause }: Named<'cause'>) => ({ summary: `lock manager: ${cause}` }),
+  },
+  'resource.degraded': {
+    severity: 'error',
+    area: 'services',
+    meaning: 'A resource is running but degraded, for example during a DRBD resync.',
+    render: ({
+      service,
+      resource,
+      cause,
+      progress,
+    }: Named<'service' | 'resource' | 'cause'> & { progress?: string | undefined }) => ({
+      summary: `${resource === service ? resource : `${resource} of ${service}`} runs here, but not well: ${cause}${progress === undefined ? '' : ` (${progress})`}`,
+    }),
+  },
+  'resource.not-ready': {
+    severity: 'error',
+    area: 'services',
+    meaning: 'A prerequisite of a resource could not be set up on this node.',
+    render: ({ service, resource, cause }: Named<'service' | 'resource' | 'cause'>) => ({
+      summary: `${resource} of ${service} is not ready here: ${cause}`,
+    }),
+  },
+  'service.host-unfit': {
+    severity: 'error',
+    area: 'services',
+    meaning: 'This host lacks something that a service requires.',
+    render: ({ service, cause }: Named<'service' | 'cause'>) => ({ summary: `${service}: ${cause}` }),
+  },
+  'service.stop-failed': {
+    severity: 'error',
+    area: 'services',
+    meaning: 'A service could not be stopped after the node lost quorum.',
+    render: ({ service, cause }: Named<'service' | 'cause'>) => ({
+      summary: `${service} could not be stopped without quorum, and may run here: ${cause}`,
+    }),
+  },
+  'service.frozen': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'An operator has frozen services.',
+    render: ({ ids, who }: Named<'who'> & { ids: readonly string[] }) => ({
+      summary: `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} frozen${by(who)}: not monitored, so it may be down; not restarted, not moved`,
+      remedy: advise`. To end that: ${joined(
+        ids.map((id) => advise`${picket('thaw', id)}`),
+        '; ',
+      )}`,
+    }),
+  },
+  'node.standby': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'A node is in standby and takes no services.',
+    render: ({ node, who }: Named<'node' | 'who'>) => ({
+      summary: `${node} is in standby${by(who)}: it takes no services, also when another node fails`,
+      remedy: advise`. To end that: ${picket('online', node)}`,
+    }),
+  },
+  'link.no-carrier': {
+    severity: 'error',
+    area: 'links',
+    meaning: 'The interface of a heartbeat link has no carrier.',
+    render({ description, host, address }: Link & Named<'host' | 'address'>) {
+      const part = `the cable or the switch port of ${host}`;
+      const check = whenRepaired(`${part} is mended`, run(host, 'ip', 'address', 'show', 'to', address));
+      return {
+        summary: description,
+        remedy: advise`. To mend it, look at ${part}; to check for "state UP", on ${host}: ${check}`,
+      };
+    },
+  },
+  'link.one-way': {
+    severity: 'error',
+    area: 'links',
+    meaning: 'Heartbeats pass in one direction only.',
+    render: blockedLink,
+  },
+  'link.mtu': {
+    severity: 'error',
+    area: 'links',
+    meaning: 'Heartbeats pass, but larger packets do not.',
+    // 1472 bytes is the largest ping payload that fits into a packet of 1500 bytes.
+    render: (facts: Route) => pingLink(facts, 'the MTU of the switch', ['-M', 'do', '-s', '1472']),
+  },
+  'link.unbound': {
+    severity: 'error',
+    area: 'links',
+    meaning: 'The node cannot bind its address on a heartbeat link.',
+    render: ({ description, node }: Link & Named<'node'>) => ({
+      summary: description,
+      remedy: advise`. To mend it, which addresses ${node} has: ${run(node, 'ip', '-brief', 'address')}`,
+    }),
+  },
+  'link.down': {
+    severity: 'error',
+    area: 'links',
+    meaning: 'No heartbeats pass on a link.',
+    render: blockedLink,
+  },
+  'witness.unreachable': {
+    severity: 'error',
+    area: 'quorum',
+    meaning: 'The witness does not respond.',
+    render: ({ address }: Named<'address'>) => ({
+      summary: `the witness (${address}) does not answer: its vote is missing when nodes lose each other`,
+    }),
+  },
+  'ping.failed': {
+    severity: 'error',
+    area: 'quorum',
+    meaning: 'A ping target does not respond, or ping is not installed.',
+    render: ({ target, canPing }: Named<'target'> & { canPing: boolean }) => ({
+      summary: canPing
+        ? `ping target ${target} does not answer`
+        : `ping can't be run here (is iputils-ping installed?): ping target ${target} has no say`,
+    }),
+  },
+  'config.version-differs': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'A peer uses another version of cluster.xml.',
+    render: ({ node, version, own }: Named<'node'> & { version: number; own: number }) => ({
+      summary: `${node} uses version ${version} of cluster.xml, this node version ${own}`,
+    }),
+  },
+  'config.behind': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The node does not use the applied version yet.',
+    render: causeOnly,
+  },
+  'config.write-failed': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The local file could not be replaced.',
+    render: causeOnly,
+  },
+  'config.file-invalid': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The local file is invalid or unreadable.',
+    render: ({ node, path, applied, cause }: Named<'node' | 'path' | 'applied' | 'cause'>) => ({
+      summary: `${path} on ${node} is not used, ${applied} is: ${cause}. Correct it`,
+      remedy: advise`; or have it replaced, on ${node}: ${restoreFile(node)}`,
+    }),
+  },
+  'config.file-newer': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The local file has a higher version that has not been pushed.',
+    render({ node, path, applied, version, hasView }: ConfigFile & { hasView: boolean }) {
+      const summary = `${path} on ${node} has version ${version}, but ${applied} is in force`;
+      const push = run(node, 'picket', 'config', 'push', path);
+      if (!hasView)
+        return {
+          summary: `${summary} until the nodes are together again`,
+          remedy: advise`: ${run(node, 'picket', 'restart-daemon')} takes up its nodes, links, times and passwords of fence devices now, ${whenRepaired('the nodes are together again', push)} all of it then`,
+        };
+      // The edit may be incomplete, so the operator should review the changes before choosing.
+      return {
+        summary: advise`${summary}. On ${node}: ${whenRepaired('its changes are complete', push)} puts it in force, ${restoreFile(node)} drops it`,
+        action: run(node, 'picket', 'config', 'diff', path),
+      };
+    },
+  },
+  'config.file-older': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The local file has a lower version than the applied one.',
+    render: ({ node, path, applied, version }: ConfigFile) => ({
+      summary: `${path} on ${node} has the old version ${version}; ${applied} is in force`,
+      remedy: advise`. On ${node}: ${restoreFile(node)} replaces it`,
+    }),
+  },
+  'config.file-differs': {
+    severity: 'error',
+    area: 'cluster.xml',
+    meaning: 'The local file was changed without raising its version.',
+    render({ node, path, applied, digest }: Named<'node' | 'path' | 'applied' | 'digest'>) {
+      const push = whenRepaired('its config_version is raised', run(node, 'picket', 'config', 'push', path));
+      const diff = run(node, 'picket', 'config', 'diff', path);
+      return {
+        summary: advise`${path} on ${node} (${digest}) differs from ${applied}, which is in force. On ${node}: ${restoreFile(node)} replaces it (${diff} shows how they differ); or raise its config_version, then ${push}`,
+        action: diff,
+      };
+    },
+  },
+  'guest.host-unfit': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'A guest could not start on this node, or would lose state.',
+    render: ({
+      guest,
+      node,
+      cause,
+      fix,
+      canStart,
+    }: Guest & Named<'cause' | 'fix'> & { canStart: boolean }) => ({
+      summary: `${guest} ${canStart ? 'would lose state' : 'cannot start'} on ${node}: ${cause}${fix === '' ? '' : `. To fix this, ${fix}`}`,
+    }),
+  },
+  'guest.password-missing': {
+    severity: 'error',
+    area: 'guests',
+    meaning: "This node does not have the password of a guest's console.",
+    render: ({ guest, node, source }: Guest & Named<'source'>) => ({
+      summary: `${guest} would start on ${node} without its console password. Run on ${source}: virsh dumpxml --inactive --security-info ${guest} | ssh ${node} virsh define /dev/stdin`,
+    }),
+  },
+  'guest.managed-save': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'A guest has a managed save image, which Picket never resumes.',
+    render: ({ guest, node }: Guest) => ({
+      summary: `${guest} has a managed save image on ${node}, which Picket never resumes. To discard it, run: virsh managedsave-remove ${guest}`,
+      action: run(node, 'virsh', 'managedsave-remove', guest),
+    }),
+  },
+  'guest.file-outdated': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'The definition file of a guest names outdated disk images.',
+    render: ({ guest, path }: Named<'guest' | 'path'>) => ({
+      summary: `${path} names outdated disk images, so Picket starts ${guest} from the current ones instead. Update the file to match: virsh domblklist ${guest}`,
+    }),
+  },
+  'guest.peer-outdated': {
+    severity: 'error',
+    area: 'guests',
+    meaning: "A peer's version of Picket cannot receive the firmware state of a guest.",
+    render: ({ guest, nodes }: Named<'guest'> & { nodes: readonly string[] }) => ({
+      summary: `The UEFI variables and TPM state of ${guest} cannot be copied to ${nodes.join(', ')}. Upgrade Picket there`,
+    }),
+  },
+  'guest.conflict': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'A conflicting definition of a guest was saved instead of adopted.',
+    render: ({ guest, node, path }: Guest & Named<'path'>) => ({
+      summary: `A conflicting definition of ${guest} was not adopted, and is saved on ${node} as ${path}. Repeat the changes that you need with virsh edit ${guest}, then delete that file`,
+    }),
+  },
+  'guest.sync-failed': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'The definition or state of a guest could not be synchronized.',
+    render: ({ guest, node, cause }: Guest & Named<'cause'>) => ({
+      summary: `${guest} on ${node}: ${cause}`,
+    }),
+  },
+  'clock.skew': {
+    severity: 'error',
+    area: 'clocks',
+    meaning: 'The clocks of two nodes differ by 10 s or more.',
+    render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
+      // Either clock may be wrong, and enabling NTP on both nodes is harmless.
+      const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));
+      return {
+        summary: `the clock of ${node} is ${took(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} that of ${own}: times in logs and in status differ`,
+        remedy: { text: `. Have both set by NTP, on ${own} and on ${node}: timedatectl set-ntp true`, steps },
+      };
+    },
+  },
+  'legacy.warning': {
+    severity: 'error',
+    area: 'daemon',
+    meaning: 'A warning that another version of Picket reported as text.',
+    render: causeOnly,
+  },
+} as const satisfies Record<string, Definition>;
+
+function causeOnly({ cause }: Named<'cause'>): Wording {
+  return { summary: cause };
+}
+
+function cannotJoin({
+  sign,
+  when,
+  how,
+}: Named<'node' | 'sign' | 'when'> & { how: Advice | undefined }): Wording {
+  return { summary: `${sign}. It is let in when ${when}`, ...(how && { remedy: advise`; ${how}` }) };
+}
+
+function restoreFile(node: string): Step {
+  return run(node, 'picket', 'config', 'restore', '--file');
+}
+
+function blockedLink(facts: Route): Wording {
+  return pingLink(facts, 'the switch, or a firewall on either node', []);
+}
+
+function pingLink({ description, node, from, to }: Route, part: string, options: readonly string[]): Wording {
+  const ping = whenRepaired(`${part} is mended`, run(node, 'ping', '-c', '3', ...options, '-I', from, to));
+  return {
+    summary: description,
+    remedy: advise`. To mend it, look at ${part}; to check, on ${node}: ${ping}`,
+  };
+}

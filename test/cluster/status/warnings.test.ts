@@ -1,0 +1,42 @@
+/** Warnings reach the other members through the ledger, also in a cluster with released daemons. */
+import { expect, test } from 'vitest';
+import {
+  readWarnings,
+  sameWarnings,
+  warningsKey,
+  warningsRecord,
+} from '#src/cluster/ledger/warning-records.ts';
+import { toldByOthers } from '#src/cluster/status/warnings.ts';
+import { condition } from '#src/conditions/catalog.ts';
+
+const OWN = [
+  condition('daemon.restarting', { node: 'n2', count: 4, since: 5 }),
+  condition('ledger.damaged', { cause: 'the ledger is corrupt' }),
+];
+const CURRENT = warningsRecord(OWN);
+/** The fields that a released node writes, and that a released coordinator keeps. */
+const RELEASED = {
+  warnings: CURRENT.warnings.map(({ text, steps, since, subject }) => ({ text, steps, since, subject })),
+};
+
+function seenByPeer(record: object) {
+  const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
+  const ledger = new Map([[warningsKey(2), { value: readWarnings(JSON.stringify(record)) }]]);
+  const input = { config: { nodes }, self: 1, view: { members: nodes }, ledger };
+  return toldByOthers(input as unknown as Parameters<typeof toldByOthers>[0]);
+}
+
+test.each([
+  ['current', CURRENT, 'ledger.damaged'],
+  ['released', RELEASED, 'legacy.warning'],
+])('a peer reads the warnings in the %s format, and names their node', (_, record, code) => {
+  expect(seenByPeer(record)).toMatchObject([
+    { code: 'daemon.restarting', node: 'n2', reportedBy: 'n2', text: OWN[0]?.text, since: 5 },
+    { code, area: 'disk', node: 'n2', text: 'n2: the ledger is corrupt', summary: 'the ledger is corrupt' },
+  ]);
+});
+
+test('released peers find the subject that they match, and their copy needs no update', () => {
+  expect(CURRENT.warnings[0]?.subject).toBe('restarts of n2');
+  expect(sameWarnings(CURRENT.warnings, readWarnings(JSON.stringify(RELEASED))?.warnings ?? [])).toBe(true);
+});
