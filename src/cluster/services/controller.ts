@@ -19,7 +19,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { Migratable } from '#src/resources/migratable.ts';
+import { type Migratable, onlyResource } from '#src/resources/migratable.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
@@ -28,7 +28,7 @@ import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleaning } from './clean-up.ts';
 import { pauseDuplicates } from './duplicates.ts';
-import type { Perform } from './migration-runner.ts';
+import { type Perform, withRetries } from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
 import { createOrderRunner } from './order-runner.ts';
@@ -106,6 +106,8 @@ export interface ServiceController
 }
 
 const REVIEW_AFTER_MS = 20;
+/** Two copies may be writing to the same disks, so an order about them is retried only briefly. */
+const DUPLICATE_ATTEMPTS = 3;
 
 export function createServiceController(deps: ServiceControllerDeps): ServiceController {
   const { clock } = deps;
@@ -157,6 +159,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   const cameInForce = oncePerBurst(() => void (stopped || deps.changed()));
   const placing = createPlacement({ ...deps, index, doubtAbout, apply });
   const moving = createRelocation({ ...deps, index, ranks: placing.ranks, apply, nodeName });
+  const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped);
 
   function doubtAbout(id: string): string | undefined {
     return runner.doubtAbout(id) ?? deps.heldBack(id);
@@ -196,13 +199,14 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   function haltSecondCopies(id: string, { state, owner }: ServiceEntry): void {
     if (state !== 'error' || halting.has(id) || !is(id, deps.canMoveExternally)) return;
     halting.add(id);
+    const keyOf = (node: NodeId): string => `${id} ${node} ${index().entry(id)?.since}`;
+    const wasPaused = (node: NodeId): boolean => reportedPauses.has(keyOf(node));
     const paused = (node: NodeId, kept: NodeId): void => {
-      const key = `${id} ${node} ${index().entry(id)?.since}`;
-      if (stopped || reportedPauses.has(key) || index().find(id) === undefined) return;
-      reportedPauses.add(key);
+      if (stopped || wasPaused(node) || index().find(id) === undefined) return;
+      reportedPauses.add(keyOf(node));
       apply(id, { type: 'copy-paused', node, kept });
     };
-    void pauseDuplicates({ ...deps, paused }, id, owner).then(() => halting.delete(id));
+    void pauseDuplicates({ ...deps, perform, wasPaused, paused }, id, owner).then(() => halting.delete(id));
   }
 
   /**
@@ -227,10 +231,15 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     if (!isSettledWithout(entry, node) || runner.mayRunOn(service, node)) return;
     if (entry.state === 'started' && is(service, deps.canMoveExternally)) {
       // A guest that was migrated without Picket is not a second copy. The recovery on its former owner adopts it.
-      const there = await deps.perform(entry.owner, service, 'probe');
+      const there = await perform(entry.owner, service, 'probe');
+      // The guest's process can be alive on the owner although its libvirt does not answer.
+      const isAlive =
+        there.kind === 'done' && there.active && is(service, (one) => onlyResource(one) !== undefined);
+      const stray = isAlive ? await perform(node, service, 'probe') : undefined;
+      const runsTwice = stray?.kind === 'done' && stray.state === 'running';
       const now = index().entry(service);
       if (stopped || now?.state !== 'started' || now.since !== entry.since) return;
-      if (there.kind === 'done' && there.state !== 'running') {
+      if (there.kind === 'done' && there.state !== 'running' && !runsTwice) {
         apply(service, { type: 'resource-failed', node: entry.owner, reason: there.reason || 'not running' });
         return evaluate();
       }

@@ -8,26 +8,31 @@ import type { Perform } from './migration-runner.ts';
 export interface DuplicatesDeps {
   readonly perform: Perform;
   readonly members: ReadonlySet<NodeId>;
+  /** Whether an earlier round has paused the copy on the node. */
+  readonly wasPaused: (node: NodeId) => boolean;
   /** Reports that the copy on `node` was paused in favor of the one on `kept`. */
   readonly paused: (node: NodeId, kept: NodeId) => void;
 }
 
 /** Acts as soon as two members have reported a running copy, without waiting for the others. Never rejects. */
 export async function pauseDuplicates(
-  { perform, members, paused }: DuplicatesDeps,
+  { perform, members, wasPaused, paused }: DuplicatesDeps,
   service: string,
   owner: NodeId,
 ): Promise<void> {
   /** Pauses one of two copies and returns the other. The owner's copy is paused only if the other one cannot be. */
   async function keepOne(one: NodeId, other: NodeId): Promise<NodeId> {
     // The choice must not depend on the order of the answers, or a later round would pause the surviving copy.
-    const prefersOther = other === owner || (one !== owner && other < one);
+    const isOtherFirst = other === owner || (one !== owner && other < one);
+    const prefersOther = wasPaused(one) === wasPaused(other) ? isOtherFirst : wasPaused(one);
     const [preferred, second] = prefersOther ? [other, one] : [one, other];
     for (const [node, kept] of [
       [second, preferred],
       [preferred, second],
     ] as const) {
       const result = await perform(node, service, 'pause');
+      // A probe reports a paused copy as running, so a missing answer is no reason to pause the surviving copy.
+      if (result.kind !== 'done' && wasPaused(node)) return kept;
       if (result.kind !== 'done' || !result.ok) continue;
       paused(node, kept);
       return kept;

@@ -5,7 +5,7 @@
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
@@ -18,6 +18,22 @@ export type Perform = (
   operation: Operation,
   target?: NodeId,
 ) => Promise<Performed>;
+
+/** Repeats an order that was refused or whose reply was lost, up to `attempts` times in total and while `current`. */
+export function withRetries(
+  { perform, clock }: { readonly perform: Perform; readonly clock: Clock },
+  attempts: number,
+  current = (): boolean => true,
+): Perform {
+  return async (...order) => {
+    for (let attempt = 1; ; attempt += 1) {
+      const result = await perform(...order);
+      if (result.kind === 'done' || attempt >= attempts) return result;
+      await pause(clock, LOOK_AGAIN_MS);
+      if (!current()) return result;
+    }
+  };
+}
 
 export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
@@ -117,7 +133,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
       const here = await look(node, service);
       // Nothing was sent, so the target does not matter; it may be unable to answer for long.
       if (!begun && here?.state === 'running' && current()) return end(stayed, reason);
-      if (current()) await acceptOnTarget(perform, service, to, here);
+      // A guest that was not resumed is reported as `may-run`, and would be destroyed as a leftover copy.
+      if (current()) await acceptOnTarget(withRetries(deps, Infinity, current), service, to, here);
       const there = here && current() ? await look(to, service) : undefined;
       if (!current()) return undefined;
       if (here !== undefined && there !== undefined) {

@@ -11,7 +11,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { acceptOnTarget, createMigrationRunner, type Perform } from './migration-runner.ts';
+import { acceptOnTarget, createMigrationRunner, type Perform, withRetries } from './migration-runner.ts';
 import { findMovedExternally } from './moved-externally.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
@@ -169,8 +169,9 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     const here = await outcomeOf(id, { type: 'stop', node }, current);
     if (here === undefined) return undefined;
     // A guest that has already arrived must run in order to shut down cleanly.
-    const source = await deps.perform(node, id, 'probe');
-    if (current()) await acceptOnTarget(deps.perform, id, to, source);
+    const perform = withRetries(deps, Infinity, () => current() && deps.members.has(to));
+    const source = await perform(node, id, 'probe');
+    if (current()) await acceptOnTarget(perform, id, to, source);
     if (!current()) return undefined;
     const there = await outcomeOf(id, { type: 'stop', node: to }, current);
     if (there === undefined) return undefined;

@@ -26,7 +26,11 @@ function start({ running, cannotPause = [], hangs, order = [1, 2, 3] }: Case) {
     pauses.push(`${node} for ${kept}`);
     first.resolve();
   };
-  const done = pauseDuplicates({ perform, members: new Set(order), paused }, 'vm:g', OWNER);
+  const done = pauseDuplicates(
+    { perform, members: new Set(order), wasPaused: () => false, paused },
+    'vm:g',
+    OWNER,
+  );
   return { pauses, done, first: first.promise };
 }
 

@@ -21,6 +21,8 @@ export interface ServicesPlan {
   readonly succeeds?: (operation: string, service: string, node: number) => boolean;
   /** Whether the services contain guests. */
   readonly guests?: boolean;
+  /** Replaces a node's answer. The operation then has no effect. */
+  readonly answer?: (operation: string, node: number) => Performed | undefined;
   /** How long it takes, ms. */
   readonly takes?: () => number;
 }
@@ -67,6 +69,8 @@ export function bench(
   async function perform(node: number, service: string, operation: Operation): Promise<Performed> {
     const key = `${service}@${node}`;
     orders.push(`${operation} ${key}`);
+    const answer = plan.answer?.(operation, node);
+    if (answer !== undefined) return pause(clock, 10).then(() => answer);
     const before = last.get(key);
     if (operation === 'stop' && before?.kind === 'start') before.cancelled = true;
     const { promise, resolve } = Promise.withResolvers<void>();
