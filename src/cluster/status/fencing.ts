@@ -104,9 +104,15 @@ function present({ config, view, self }: FencingInput): readonly NodeConfig[] {
   return config.nodes.filter(({ id }) => members.includes(id));
 }
 
-function faultsOf(from: NodeConfig, { ledger, self, devices }: FencingInput): readonly Complaint[] {
+function faultsOf(from: NodeConfig, { config, ledger, self, devices }: FencingInput): readonly Complaint[] {
   const faults = from.id === self ? devices.faults : deviceFaults(ledger, from.id);
-  return faults.map((fault) => ({ ...fault, by: from.name }));
+  return faults.map((fault) => {
+    // The recorded reason states that the node is alive, which no longer holds once the node is known to be off.
+    const node = config.nodes.find(({ name }) => name === fault.node);
+    const isPast = fault.saysOff && node !== undefined && nodeRecord(ledger, node.id).standing === 'fenced';
+    const past = `it reported off while ${fault.node} appeared to be alive, and is not trusted until it reports on`;
+    return { ...fault, why: isPast ? past : fault.why, by: from.name };
+  });
 }
 
 function complaintsOf(
