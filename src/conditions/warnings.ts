@@ -409,6 +409,22 @@ export const WARNINGS = {
       summary: `${path} names outdated disk images, so Picket starts ${guest} from the current ones instead. Update the file to match: virsh domblklist ${guest}`,
     }),
   },
+  'guest.disk-transient': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'A running guest has a writable disk that its definition lacks.',
+    render: ({ guest, disk, path }: Named<'guest' | 'disk'> & { path: string | undefined }) => ({
+      summary: `Disk ${disk} of ${guest} is not in its definition, and will be missing after a failover or restart. Detach the disk, or add it ${path === undefined ? `with: virsh edit ${guest}` : `to ${path}`}`,
+    }),
+  },
+  'guest.disk-reverted': {
+    severity: 'error',
+    area: 'guests',
+    meaning: 'The definition of a stopped guest names an earlier image than the one that it last used.',
+    render: ({ guest, disk, image }: Named<'guest' | 'disk' | 'image'>) => ({
+      summary: `Disk ${disk} of ${guest} was switched back to an earlier image, which may lack the latest writes. Unless that is intended, switch it to ${image} before the guest starts: virsh edit ${guest}`,
+    }),
+  },
   'guest.peer-outdated': {
     severity: 'error',
     area: 'guests',

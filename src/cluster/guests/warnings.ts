@@ -8,6 +8,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { diskImages } from '#src/libvirt/disk-images.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -17,6 +18,7 @@ import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
 import type { SyncResult } from './sync-guest.ts';
+import { outdatedDisks } from './sync-rules.ts';
 import type { SynchronizerDeps } from './synchronizer.ts';
 
 export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
@@ -91,11 +93,19 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     const resource = guestsOf(deps.config()).get(guest)?.resource;
     if (local === undefined || resource === undefined) return [];
     if (local.live === undefined)
-      return (await hasManagedSave(context.virsh, guest))
-        ? [condition('guest.managed-save', { guest, node: nodeName })]
-        : [];
-    const found: Condition[] = [];
+      return [
+        ...revertedDisks(context, local.definition),
+        ...((await hasManagedSave(context.virsh, guest))
+          ? [condition('guest.managed-save', { guest, node: nodeName })]
+          : []),
+      ];
     const file = await definitionFile(context.ports, resource);
+    const defined = diskImages(file?.xml ?? local.definition);
+    const found = diskImages(local.live)
+      .filter(
+        (disk) => !defined.some(({ target, source }) => target === disk.target || source === disk.source),
+      )
+      .map(({ target }) => condition('guest.disk-transient', { guest, disk: target, path: file?.file }));
     if (
       file !== undefined &&
       correctedFile(file.xml, local.definition, usageRecord(context.ledger(), guest)) !== undefined
@@ -138,6 +148,16 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     waiting.set(guest, round);
     if (isIdle) void drain();
   };
+}
+
+/** Only the node that recorded the definition warns, so that status shows the warning once. */
+function revertedDisks({ guest, nodeName, ledger }: SyncContext, definition: string): readonly Condition[] {
+  if (guestRecord(ledger(), guest)?.by !== nodeName) return [];
+  const used = usageRecord(ledger(), guest)?.disks ?? [];
+  const targets = outdatedDisks(diskImages(definition), used);
+  return used
+    .filter(({ target }) => targets.includes(target))
+    .map(({ target, source }) => condition('guest.disk-reverted', { guest, disk: target, image: source }));
 }
 
 function isSelfContained({ services }: ClusterConfig, id: string): boolean {
