@@ -5,7 +5,7 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ClockDifference, DoctorNode, KeyFacts, MemberLook, StrayCopy } from '#src/api/types/doctor.ts';
-import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Absence, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { DOCTOR_QUESTION } from '#src/cluster/base/member-questions.ts';
@@ -89,16 +89,22 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   async function ask(id: NodeId, name: string): Promise<DoctorNode> {
-    const told = (problem: string): DoctorNode => ({ node: name, problem, look: null, clock: null });
+    const told = (absence: Absence, problem: string): DoctorNode => ({
+      node: name,
+      problem,
+      absence,
+      look: null,
+      clock: null,
+    });
     if (id === node.self.id) return { node: name, problem: '', look: await answer(), clock: null };
     const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
-    if (member === undefined) return told('it is no member now');
+    if (member === undefined) return told('not-member', 'it is no member now');
     const sent = clock.wall();
     const reply = await deps.rpc().ask(member, DOCTOR_QUESTION, {}, ANSWER_WITHIN);
     const back = clock.wall();
-    if (reply instanceof Error) return told(`it did not answer: ${reply.message}`);
+    if (reply instanceof Error) return told('no-response', `it did not answer: ${reply.message}`);
     // An earlier version takes the question for a command that it does not know.
-    if (!('came' in (reply as object))) return told("its version can't tell");
+    if (!('came' in (reply as object))) return told('too-old', "its version can't tell");
     const look = reply as MemberLook;
     return { node: name, problem: '', look, clock: difference(sent, look, back) };
   }

@@ -48,7 +48,7 @@ export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition
 }
 
 export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severity' | 'area'> {
-  const { severity, area } = CATALOG[code];
+  const { severity = 'error', area }: Definition = CATALOG[code];
   return { code, kind: code in WAITS ? 'wait' : 'warning', severity, area };
 }
 

@@ -183,6 +183,28 @@ export function legacySubject(code: string | undefined, node: string | undefined
   return code === ('daemon.restarting' satisfies Code) ? `restarts of ${node}` : undefined;
 }
 
+/** Older releases lack the fields that replace these tests. Each test applies only if its field is absent. */
+export const legacy = {
+  isSilentLoss: (why: string | undefined) => why === undefined || why === 'vanished without leaving',
+  isUnreachable: (error: string) => /no answer|timed out|unreachable/i.test(error),
+  isSilentLink: (reason: string) => ['', 'not heard', 'never heard'].includes(reason),
+  isAlone: (why: string) => why === 'no other node is here to fence it',
+  absenceOf(problem: string) {
+    if (problem.startsWith('it is no member')) return 'not-member';
+    if (problem.startsWith('it did not answer: ')) return 'no-response';
+    return problem.startsWith('its version') ? 'too-old' : undefined;
+  },
+  silentArea(text: string): Area {
+    if (text.startsWith('the disk')) return 'disk';
+    if (text.startsWith('the time')) return 'clocks';
+    return text.startsWith('systemd') ? 'daemon' : 'cluster.xml';
+  },
+  whyAway(why: string, [step]: readonly Step[]): string {
+    const at = step === undefined ? -1 : why.indexOf(commandLine(step));
+    return at < 0 ? why : why.slice(0, Math.max(0, why.lastIndexOf('; ', at)));
+  },
+} as const;
+
 /** Cuts the text before the clause that proposes the first step. */
 export function withoutRemedy(text: string, [step]: readonly Step[]): string {
   const at = step === undefined ? -1 : text.indexOf(commandLine(step));

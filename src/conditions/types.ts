@@ -69,7 +69,10 @@ export interface Ending extends Advice {
 }
 
 /** An entry of the catalog. The parameter of `render` declares the facts that the code requires. */
-export interface Definition extends Pick<Condition, 'severity' | 'area'> {
+export interface Definition {
+  /** Defaults to `error`. */
+  readonly severity?: Condition['severity'];
+  readonly area: Area;
   /** One sentence for the reference. */
   readonly meaning: string;
   readonly render: (facts: never) => Wording;

@@ -29,7 +29,6 @@ export interface LostNode {
 
 export const WAITS = {
   'view.missing-nodes': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'After startup, the node waits for its peers before it starts services.',
     render: ({ nodes, signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
@@ -92,7 +91,6 @@ export const WAITS = {
     }),
   },
   'leave.postponed': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'A node cannot leave yet and keeps trying.',
     render: ({ subject, cause }: Leaver & Named<'cause'>) => ({
@@ -101,7 +99,6 @@ export const WAITS = {
     }),
   },
   'leave.blocked': {
-    severity: 'error',
     area: 'services',
     meaning: 'A service prevents a node from leaving.',
     render: ({ subject, id, cause, end }: Leaver & Named<'id' | 'cause'> & { end: Ending }) => ({
@@ -110,7 +107,6 @@ export const WAITS = {
     }),
   },
   'fence.no-method': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A lost node has no fence method.',
     render: (facts: LostNode) =>
@@ -121,28 +117,24 @@ export const WAITS = {
       ),
   },
   'fence.running': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A lost node is being fenced.',
     render: (facts: LostNode) =>
       fencing(facts, facts.fencer === undefined ? 'begins' : 'is under way', confirmsOff(facts)),
   },
   'fence.delayed': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'The fence of a lost node is delayed or held back.',
     render: (facts: LostNode & Named<'cause'>) =>
       fencing(facts, `waits: ${facts.cause}`, `it goes on, and ${confirmsOff(facts)}`),
   },
   'fence.delegated': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'Fencing failed on the coordinator, and another member is trying.',
     render: (facts: LostNode & Named<'cause' | 'helper'>) =>
       fencing(facts, `failed there (${facts.cause}); now ${facts.helper} tries`, confirmsOff(facts)),
   },
   'fence.failed': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'Fencing a lost node failed and is retried.',
     /** `seconds` until the next attempt; undefined while an attempt is running. */
@@ -163,7 +155,6 @@ export const WAITS = {
     },
   },
   'fence.loop': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A node is excluded because two nodes fenced each other too often.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
@@ -174,7 +165,6 @@ export const WAITS = {
     }),
   },
   'fence.loop-suspected': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'This node may be excluded because it has reached `fence_loop_limit`.',
     render({ node, nodes, count, limit }: Named<'node'> & Nodes & { count: number; limit: number }) {
@@ -215,7 +205,6 @@ export const WAITS = {
     }),
   },
   'power.failed': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A missing node could not be powered on.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
@@ -224,7 +213,6 @@ export const WAITS = {
     }),
   },
   'power.overdue': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'A node was powered on but has not joined.',
     render: ({ node }: Named<'node'>) => ({
@@ -233,7 +221,6 @@ export const WAITS = {
     }),
   },
   'watchdog.expiring': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'The watchdog is no longer fed and will reset this node.',
     render: ({ cause }: Named<'cause'>) => ({
@@ -242,7 +229,6 @@ export const WAITS = {
     }),
   },
   'view.write-failed': {
-    severity: 'error',
     area: 'disk',
     meaning: 'No view can form because a node cannot write its ledger.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
@@ -251,7 +237,6 @@ export const WAITS = {
     }),
   },
   'drbd.suspended': {
-    severity: 'error',
     area: 'storage',
     meaning: 'DRBD resources wait until their peer is fenced.',
     render: (
@@ -262,7 +247,6 @@ export const WAITS = {
     }),
   },
   'lockspace.blocked': {
-    severity: 'error',
     area: 'storage',
     meaning: 'A lockspace waits for nodes that may still hold locks.',
     render: ({
@@ -278,7 +262,6 @@ export const WAITS = {
     }),
   },
   'lockspace.needs-fence': {
-    severity: 'error',
     area: 'storage',
     meaning: 'GFS2 has withdrawn on a node, and its journal can only be replayed after a fence.',
     render({ resource, cause, nodes }: Named<'resource' | 'cause'> & Nodes) {
@@ -394,7 +377,6 @@ export const WAITS = {
     }),
   },
   'service.no-node': {
-    severity: 'error',
     area: 'services',
     meaning: 'No node can run a service.',
     render(facts: Retry & Named<'cause'> & { standby: readonly string[] }) {
@@ -407,7 +389,6 @@ export const WAITS = {
     },
   },
   'service.start-failed': {
-    severity: 'error',
     area: 'services',
     meaning: 'A service failed to start and is retried.',
     render: (facts: Retry & Named<'cause'>) => ({
@@ -416,7 +397,6 @@ export const WAITS = {
     }),
   },
   'service.flapping': {
-    severity: 'error',
     area: 'services',
     meaning: 'A service starts but fails repeatedly.',
     /** `target`: the optional argument of `picket relocate`; undefined if the service has failed on every node. */
@@ -437,7 +417,6 @@ export const WAITS = {
     },
   },
   'service.dependency-off': {
-    severity: 'error',
     area: 'services',
     meaning: 'A service depends on one that an operator has disabled or stopped.',
     render: ({ service, ids, cause }: Named<'service' | 'cause'> & { ids: readonly string[] }) => ({
@@ -471,7 +450,6 @@ export const WAITS = {
     }),
   },
   'service.undecided': {
-    severity: 'error',
     area: 'services',
     meaning: 'Services have not started, and only the coordinator has the reason.',
     render: ({ node, ids }: Named<'node'> & { ids: readonly string[] }) => ({
@@ -480,7 +458,6 @@ export const WAITS = {
     }),
   },
   'service.explained': {
-    severity: 'error',
     area: 'services',
     meaning:
       "The coordinator's reason, which `picket status` and the web page show in place of `service.undecided`.",
@@ -510,7 +487,6 @@ export const WAITS = {
     }),
   },
   'quorum.lost': {
-    severity: 'error',
     area: 'quorum',
     meaning: 'The node has no quorum and applies its policy for that case.',
     render: ({ cause, effect }: Named<'cause' | 'effect'>) => ({
@@ -519,7 +495,6 @@ export const WAITS = {
     }),
   },
   'witness.vote-pending': {
-    severity: 'error',
     area: 'quorum',
     meaning: 'The node needs the vote of the witness.',
     render: ({ address, cause, isReachable }: Named<'address' | 'cause'> & { isReachable: boolean }) => ({
@@ -528,7 +503,6 @@ export const WAITS = {
     }),
   },
   'config.conflict': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The nodes cannot agree on a first version of cluster.xml.',
     render: ({ end }: { end: Advice }) => ({
@@ -558,7 +532,6 @@ export const WAITS = {
     }),
   },
   'legacy.wait': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'A wait that an older version of Picket reported as text.',
     render: ({ cause }: Named<'cause'>) => ({ summary: cause, ends: [] }),

@@ -16,7 +16,6 @@ type Guest = Named<'guest' | 'node'>;
 
 export const WARNINGS = {
   'daemon.restarting': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'picketd exits repeatedly and is restarted.',
     render: ({ node, count }: Named<'node'> & { count: number }) => ({
@@ -35,13 +34,11 @@ export const WARNINGS = {
     }),
   },
   'metrics.bad-address': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'The address for the metrics is invalid.',
     render: causeOnly,
   },
   'notify.failed': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'A notification program or webhook fails.',
     render: ({ target, cause, dropped }: Named<'target' | 'cause'> & { dropped: number }) => ({
@@ -49,14 +46,12 @@ export const WARNINGS = {
     }),
   },
   'node.unreadable': {
-    severity: 'error',
     area: 'daemon',
     meaning:
       'A node is alive but cannot join: its cluster name or version differs, or packets pass one way only.',
     render: cannotJoin,
   },
   'node.other-key': {
-    severity: 'error',
     area: 'key file',
     meaning: 'A node is alive but uses another key.',
     render: cannotJoin,
@@ -83,7 +78,6 @@ export const WARNINGS = {
     },
   },
   'fence.false-proof': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A node is recorded as off but still sends heartbeats.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
@@ -91,19 +85,16 @@ export const WARNINGS = {
     }),
   },
   'watchdog.not-armed': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'The configured watchdog is not armed.',
     render: ({ cause }: Named<'cause'>) => ({ summary: `the watchdog is not armed: ${cause}` }),
   },
   'watchdog.plain-file': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'The watchdog is a regular file, not a device.',
     render: (_: object) => ({ summary: 'the watchdog is a plain file: it resets nothing by itself' }),
   },
   'watchdog.timeout-differs': {
-    severity: 'error',
     area: 'fencing',
     meaning: 'A changed watchdog timeout only applies after a reboot.',
     render: ({ active, configured }: Named<'active' | 'configured'>) => ({
@@ -111,7 +102,6 @@ export const WARNINGS = {
     }),
   },
   'disk.low': {
-    severity: 'error',
     area: 'disk',
     meaning: 'The disk that holds the state directory is full or nearly full.',
     render: ({ node, path, isFull, find }: Named<'node' | 'path'> & { isFull: boolean; find: Step }) => ({
@@ -120,13 +110,11 @@ export const WARNINGS = {
     }),
   },
   'ledger.damaged': {
-    severity: 'error',
     area: 'disk',
     meaning: 'The stored ledger could not be loaded at startup.',
     render: causeOnly,
   },
   'ledger.write-failed': {
-    severity: 'error',
     area: 'disk',
     meaning: 'A node cannot write its ledger.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
@@ -135,7 +123,6 @@ export const WARNINGS = {
     }),
   },
   'journal.write-failed': {
-    severity: 'error',
     area: 'disk',
     meaning: 'The node cannot record resource operations, so it starts no services.',
     render: ({ cause }: Named<'cause'>) => ({
@@ -143,7 +130,6 @@ export const WARNINGS = {
     }),
   },
   'drbd.resume-failed': {
-    severity: 'error',
     area: 'storage',
     meaning: 'The I/O of a DRBD resource could not be resumed.',
     render: ({ node, resource, proof, cause }: Named<'node' | 'resource' | 'proof' | 'cause'>) => ({
@@ -152,7 +138,6 @@ export const WARNINGS = {
     }),
   },
   'drbd.split-brain': {
-    severity: 'error',
     area: 'storage',
     meaning: 'Both copies of a DRBD resource were used separately.',
     render({
@@ -180,13 +165,11 @@ export const WARNINGS = {
     },
   },
   'lockspace.manager-failed': {
-    severity: 'error',
     area: 'storage',
     meaning: "The kernel's lock manager could not be set up.",
     render: ({ cause }: Named<'cause'>) => ({ summary: `lock manager: ${cause}` }),
   },
   'resource.degraded': {
-    severity: 'error',
     area: 'services',
     meaning: 'A resource is running but degraded, for example during a DRBD resync.',
     render: ({
@@ -199,7 +182,6 @@ export const WARNINGS = {
     }),
   },
   'resource.not-ready': {
-    severity: 'error',
     area: 'services',
     meaning: 'A prerequisite of a resource could not be set up on this node.',
     render: ({ service, resource, cause }: Named<'service' | 'resource' | 'cause'>) => ({
@@ -207,13 +189,11 @@ export const WARNINGS = {
     }),
   },
   'service.host-unfit': {
-    severity: 'error',
     area: 'services',
     meaning: 'This host lacks something that a service requires.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({ summary: `${service}: ${cause}` }),
   },
   'service.stop-failed': {
-    severity: 'error',
     area: 'services',
     meaning: 'A service could not be stopped after the node lost quorum.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({
@@ -242,7 +222,6 @@ export const WARNINGS = {
     }),
   },
   'link.no-carrier': {
-    severity: 'error',
     area: 'links',
     meaning: 'The interface of a heartbeat link has no carrier.',
     render({ description, host, address }: Link & Named<'host' | 'address'>) {
@@ -255,20 +234,17 @@ export const WARNINGS = {
     },
   },
   'link.one-way': {
-    severity: 'error',
     area: 'links',
     meaning: 'Heartbeats pass in one direction only.',
     render: blockedLink,
   },
   'link.mtu': {
-    severity: 'error',
     area: 'links',
     meaning: 'Heartbeats pass, but larger packets do not.',
     // 1472 bytes is the largest ping payload that fits into a packet of 1500 bytes.
     render: (facts: Route) => pingLink(facts, 'the MTU of the switch', ['-M', 'do', '-s', '1472']),
   },
   'link.unbound': {
-    severity: 'error',
     area: 'links',
     meaning: 'The node cannot bind its address on a heartbeat link.',
     render: ({ description, node }: Link & Named<'node'>) => ({
@@ -277,13 +253,11 @@ export const WARNINGS = {
     }),
   },
   'link.down': {
-    severity: 'error',
     area: 'links',
     meaning: 'No heartbeats pass on a link.',
     render: blockedLink,
   },
   'witness.unreachable': {
-    severity: 'error',
     area: 'quorum',
     meaning: 'The witness does not respond.',
     render: ({ address }: Named<'address'>) => ({
@@ -291,7 +265,6 @@ export const WARNINGS = {
     }),
   },
   'ping.failed': {
-    severity: 'error',
     area: 'quorum',
     meaning: 'A ping target does not respond, or ping is not installed.',
     render: ({ target, canPing }: Named<'target'> & { canPing: boolean }) => ({
@@ -301,7 +274,6 @@ export const WARNINGS = {
     }),
   },
   'config.version-differs': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'A peer uses another version of cluster.xml.',
     render: ({ node, version, own }: Named<'node'> & { version: number; own: number }) => ({
@@ -309,19 +281,16 @@ export const WARNINGS = {
     }),
   },
   'config.behind': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The node does not use the applied version yet.',
     render: causeOnly,
   },
   'config.write-failed': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The local file could not be replaced.',
     render: causeOnly,
   },
   'config.file-invalid': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The local file is invalid or unreadable.',
     render: ({ node, path, applied, cause }: Named<'node' | 'path' | 'applied' | 'cause'>) => ({
@@ -330,7 +299,6 @@ export const WARNINGS = {
     }),
   },
   'config.file-newer': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The local file has a higher version that has not been pushed.',
     render({ node, path, applied, version, hasView }: ConfigFile & { hasView: boolean }) {
@@ -349,7 +317,6 @@ export const WARNINGS = {
     },
   },
   'config.file-older': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The local file has a lower version than the applied one.',
     render: ({ node, path, applied, version }: ConfigFile) => ({
@@ -358,7 +325,6 @@ export const WARNINGS = {
     }),
   },
   'config.file-differs': {
-    severity: 'error',
     area: 'cluster.xml',
     meaning: 'The local file was changed without raising its version.',
     render({ node, path, applied, digest }: Named<'node' | 'path' | 'applied' | 'digest'>) {
@@ -371,7 +337,6 @@ export const WARNINGS = {
     },
   },
   'guest.host-unfit': {
-    severity: 'error',
     area: 'guests',
     meaning: 'A guest could not start on this node, or would lose state.',
     render: ({
@@ -385,7 +350,6 @@ export const WARNINGS = {
     }),
   },
   'guest.password-missing': {
-    severity: 'error',
     area: 'guests',
     meaning: "This node does not have the password of a guest's console.",
     render: ({ guest, node, source }: Guest & Named<'source'>) => ({
@@ -393,7 +357,6 @@ export const WARNINGS = {
     }),
   },
   'guest.managed-save': {
-    severity: 'error',
     area: 'guests',
     meaning: 'A guest has a managed save image, which Picket never resumes.',
     render: ({ guest, node }: Guest) => ({
@@ -402,7 +365,6 @@ export const WARNINGS = {
     }),
   },
   'guest.file-outdated': {
-    severity: 'error',
     area: 'guests',
     meaning: 'The definition file of a guest names outdated disk images.',
     render: ({ guest, path }: Named<'guest' | 'path'>) => ({
@@ -426,7 +388,6 @@ export const WARNINGS = {
     }),
   },
   'guest.peer-outdated': {
-    severity: 'error',
     area: 'guests',
     meaning: "A peer's version of Picket cannot receive the firmware state of a guest.",
     render: ({ guest, nodes }: Named<'guest'> & { nodes: readonly string[] }) => ({
@@ -434,7 +395,6 @@ export const WARNINGS = {
     }),
   },
   'guest.conflict': {
-    severity: 'error',
     area: 'guests',
     meaning: 'A conflicting definition of a guest was saved instead of adopted.',
     render: ({ guest, node, path }: Guest & Named<'path'>) => ({
@@ -442,7 +402,6 @@ export const WARNINGS = {
     }),
   },
   'guest.sync-failed': {
-    severity: 'error',
     area: 'guests',
     meaning: 'The definition or state of a guest could not be synchronized.',
     render: ({ guest, node, cause }: Guest & Named<'cause'>) => ({
@@ -450,7 +409,6 @@ export const WARNINGS = {
     }),
   },
   'clock.skew': {
-    severity: 'error',
     area: 'clocks',
     meaning: 'The clocks of two nodes differ by 10 s or more.',
     render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
@@ -463,7 +421,6 @@ export const WARNINGS = {
     },
   },
   'legacy.warning': {
-    severity: 'error',
     area: 'daemon',
     meaning: 'A warning that another version of Picket reported as text.',
     render: causeOnly,

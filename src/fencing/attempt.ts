@@ -4,7 +4,7 @@
  * shows no sign of life afterwards.
  */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentFailure } from '#src/fencing/drivers/driver.ts';
+import type { AgentFailure, Answer } from '#src/fencing/drivers/driver.ts';
 import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
@@ -15,6 +15,8 @@ export interface AttemptFailure {
   readonly kind: 'failed';
   readonly device: string;
   readonly reason: string;
+  /** The device did not respond. */
+  readonly unreachable?: true;
 }
 
 /** Every device of the method has taken its order, or reads off; nothing is proven yet. */
@@ -62,13 +64,13 @@ export async function shoot(
     if (doubted === true) {
       const before = await ports.call(device, 'status', cancel);
       readMs += before.ms;
-      if (before.kind !== 'power') return failed(device, `status ${said(before, '')}; ${DOUBTED}`);
+      if (before.kind !== 'power') return failed(device, `status ${said(before, '')}; ${DOUBTED}`, before);
       if (!before.on) return failed(device, `status reads off before the power-off command; ${DOUBTED}`);
     } else if (verifiable && leavesHostUp !== true && ports.trust(device) !== 'trusted') {
       // An "on" before the command restores the trust, which saves the wait for a stable "off".
       const before = await ports.call(device, 'status', cancel);
       readMs += before.ms;
-      if (before.kind === 'failed') return failed(device, before.reason);
+      if (before.kind === 'failed') return failed(device, before.reason, before);
     }
     ports.report({
       type: 'shot',
@@ -80,7 +82,7 @@ export async function shoot(
     shotMs += answer.ms;
     if (answer.kind === 'ok') readOff = plan.off.length === 1 && verifiable && answer.readOff === true;
     if (answer.kind !== 'failed') continue;
-    if (!verifiable || UNTOLD.includes(answer.failure)) return failed(device, answer.reason);
+    if (!verifiable || UNTOLD.includes(answer.failure)) return failed(device, answer.reason, answer);
     const reading = await ports.call(
       { ...device, timeout: Math.min(device.timeout, DOUBT_TIMEOUT) },
       'status',
@@ -88,7 +90,12 @@ export async function shoot(
     );
     readMs += reading.ms;
     if (reading.kind === 'power' && !reading.on) continue;
-    return failed(device, `${answer.reason}; afterwards status ${said(reading, answer.reason)}`);
+    return failed(
+      device,
+      `${answer.reason}; afterwards status ${said(reading, answer.reason)}`,
+      answer,
+      reading,
+    );
   }
   const wait = powerWait(devicesOf(plan));
   if (wait > 0) await pause(ports.clock, wait, cancel);
@@ -236,10 +243,16 @@ function evidence(plan: MethodPlan): string {
   return [...proven, ...blind].join('; ');
 }
 
-function failed(device: FenceDevice | string, reason: string): AttemptFailure {
+function failed(device: FenceDevice | string, reason: string, ...answers: readonly Answer[]): AttemptFailure {
+  const isUnreachable = answers.some(
+    (one) =>
+      one.kind === 'failed' &&
+      (one.unreachable === true || one.failure === 'silent' || one.failure === 'timeout'),
+  );
   return {
     kind: 'failed',
     device: typeof device === 'string' ? device : device.name,
     reason,
+    ...(isUnreachable && { unreachable: true }),
   };
 }

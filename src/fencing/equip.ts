@@ -186,6 +186,7 @@ function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProg
     method: context.methods[context.index]?.name ?? '',
     device: context.failure?.device ?? '',
     reason: context.methods.length === 0 ? nothing : (context.failure?.reason ?? ''),
+    unreachable: context.failure?.unreachable === true,
     round: context.round,
     retryAt,
   };

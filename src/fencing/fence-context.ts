@@ -9,6 +9,7 @@ export interface Failure {
   /** '' when it is not about one device. */
   readonly device: string;
   readonly reason: string;
+  readonly unreachable?: true;
 }
 
 export interface FenceContext {
@@ -118,8 +119,10 @@ export function kept(
 }
 
 export function failureOf(answer: Answer | undefined, error: unknown): Failure {
-  if (answer?.kind === 'unusable' || answer?.kind === 'failed')
-    return { device: answer.device, reason: answer.reason };
+  if (answer?.kind === 'unusable' || answer?.kind === 'failed') {
+    const { device, reason, unreachable }: Failure = answer;
+    return { device, reason, ...(unreachable && { unreachable }) };
+  }
   return { device: '', reason: `internal error: ${error instanceof Error ? error.message : String(error)}` };
 }
 

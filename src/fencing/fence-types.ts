@@ -109,6 +109,8 @@ export type FenceProgress =
       readonly method: string;
       readonly device: string;
       readonly reason: string;
+      /** The device did not respond. */
+      readonly unreachable: boolean;
       /** 1 for the first pass through the methods. */
       readonly round: number;
       /** Null: the next method follows at once. */

@@ -1,4 +1,5 @@
 /** What a host knows of itself, for `picket doctor`. It travels as JSON between versions: fields are only added. */
+import type { Area } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface HostFacts {
@@ -12,6 +13,8 @@ export interface HostFacts {
   readonly slowest?: SlowWrite;
   /** What did not answer in time, in words. */
   readonly silent: readonly string[];
+  /** The area of each entry in `silent`; absent if there are none, and from released versions. */
+  readonly silentAreas?: readonly Area[];
 }
 
 export interface SlowWrite {

@@ -1,4 +1,5 @@
 /** Looks at this host for `picket doctor`: picketd's unit, the clock, the disk. Changes nothing, and never hangs. */
+import type { Area } from '#src/conditions/types.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
 import type { ClockFacts, DiskFacts, HostFacts, UnitFacts } from './host-facts.ts';
@@ -23,18 +24,29 @@ const TIME_KEEPERS: readonly (readonly [unit: string, mend: readonly string[]])[
 /** `state`: the folder of what must survive a reboot. Never rejects. */
 export async function lookAtHost(ports: LookPorts, state: string): Promise<HostFacts> {
   const silent: string[] = [];
+  const silentAreas: Area[] = [];
   /** The program's output; undefined when it fails. One that does not answer is named. */
-  const ask = async (who: string, file: string, ...args: readonly string[]): Promise<string | undefined> => {
-    const answer = await answerOf(ports, file, args);
-    if (typeof answer === 'object') silent.push(`${who} did not answer within ${answer.within / 1_000} s`);
-    return typeof answer === 'object' ? undefined : answer;
-  };
+  const askFor =
+    (area: Area) =>
+    async (who: string, file: string, ...args: readonly string[]): Promise<string | undefined> => {
+      const answer = await answerOf(ports, file, args);
+      if (typeof answer !== 'object') return answer;
+      silent.push(`${who} did not answer within ${answer.within / 1_000} s`);
+      silentAreas.push(area);
+      return undefined;
+    };
   const [unit, clock, disk] = await Promise.all([
-    unitHere(ports, ask),
-    clockHere(ports, ask),
-    diskHere(state, ask),
+    unitHere(ports, askFor('daemon')),
+    clockHere(ports, askFor('clocks')),
+    diskHere(state, askFor('disk')),
   ]);
-  return { ...(unit && { unit }), ...(clock && { clock }), ...(disk && { disk }), silent };
+  return {
+    ...(unit && { unit }),
+    ...(clock && { clock }),
+    ...(disk && { disk }),
+    silent,
+    ...(silent.length > 0 && { silentAreas }),
+  };
 }
 
 type Ask = (who: string, file: string, ...args: readonly string[]) => Promise<string | undefined>;

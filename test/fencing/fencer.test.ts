@@ -105,7 +105,10 @@ test('an agent that cannot tell the status and fails has not fenced', async () =
     request({ methods: [method('m', outlet('1', { agent: blind }, 'mumble'))] }),
     realPorts(),
   );
-  expect(await first('attempt-failed')).toMatchObject({ reason: 'connection lost [exit code 1]' });
+  expect(await first('attempt-failed')).toMatchObject({
+    reason: 'connection lost [exit code 1]',
+    unreachable: false,
+  });
   await job.cancel();
 });
 

@@ -48,7 +48,9 @@ test('picketd, the clock and the disk', async () => {
 test('a host without systemd tells less, and what hangs is named', async () => {
   const late = { kind: 'timed-out', stdout: '', stderr: '' } as const;
   expect(await look({ systemctl: exited('', 1) })).toEqual({ silent: [] });
-  expect((await look({ systemctl: late, timedatectl: late, findmnt: late })).silent).toEqual([
+  const { silent, silentAreas } = await look({ systemctl: late, timedatectl: late, findmnt: late });
+  expect(silentAreas).toEqual(['daemon', 'clocks', 'disk']);
+  expect(silent).toEqual([
     'systemd did not answer within 3 s',
     'the time service (timedatectl) did not answer within 3 s',
     'the disk under /var/lib/picket did not answer within 3 s',

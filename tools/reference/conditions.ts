@@ -10,6 +10,6 @@ export const waitTable = (): string => tableOf(WAITS);
 function tableOf(definitions: Readonly<Record<string, Definition>>): string {
   const rows = Object.entries(definitions)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([code, { severity, area, meaning }]) => [`\`${code}\``, severity, area, meaning]);
+    .map(([code, { severity = 'error', area, meaning }]) => [`\`${code}\``, severity, area, meaning]);
   return table(['code', 'severity', 'area', 'meaning'], rows);
 }

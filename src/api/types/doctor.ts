@@ -1,4 +1,5 @@
 /** What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions. */
+import { AREAS } from '#src/conditions/types.ts';
 import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { configProblem } from './commands.ts';
@@ -11,6 +12,7 @@ import {
   nullable,
   number,
   object,
+  oneOf,
   onlyTrue,
   optional,
   schemaOf,
@@ -18,7 +20,7 @@ import {
   time,
   union,
 } from './schema.ts';
-import { StatusDocument } from './status.ts';
+import { absence, StatusDocument } from './status.ts';
 
 const hostFacts = schemaOf<HostFacts>()(
   object({
@@ -27,6 +29,7 @@ const hostFacts = schemaOf<HostFacts>()(
     disk: optional(object({ path: text(), mount: text(), readOnly: flag(), free: number(), size: number() })),
     slowest: optional(object({ ms: duration(), at: time() }, 'The slowest write of the last hour')),
     silent: list(text(), 'Checks that timed out'),
+    silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
   }),
 );
 
@@ -90,6 +93,7 @@ export type DoctorNode = Infer<typeof DoctorNode>;
 export const DoctorNode = object({
   node: text(),
   problem: text('Why `look` is null; otherwise empty'),
+  absence: optional(absence),
   look: nullable(MemberLook),
   clock: nullable(ClockDifference),
 });

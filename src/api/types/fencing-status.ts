@@ -8,6 +8,7 @@ import {
   nullable,
   object,
   oneOf,
+  onlyTrue,
   optional,
   text,
   time,
@@ -28,6 +29,7 @@ export const NodeFencing = object({
     'Whether all other members, or only some, reached the devices of a method at their last check',
   ),
   why: text('Obstacles and the nodes that report them; can accompany `yes` if another method works'),
+  alone: optional(onlyTrue('The only obstacle is that no other node is in the view')),
   proven: nullable(FencingProof),
 });
 

@@ -17,7 +17,7 @@ import {
   shortText,
   text,
 } from './schema.ts';
-import { steps } from './status.ts';
+import { absence, steps } from './status.ts';
 
 const finding = schemaOf<Finding>()(
   object({
@@ -55,6 +55,7 @@ export const GuestsResult = object({
     object({
       node: text(),
       problem: text('Why the node did not respond; empty if it did'),
+      absence: optional(absence),
       findings: list(finding, 'Faults of the host that endanger its guests'),
     }),
     'Every node in cluster.xml',

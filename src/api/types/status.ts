@@ -67,6 +67,9 @@ export const Condition = schemaOf<ReportedCondition>()(
   }),
 );
 
+export type Absence = Infer<typeof absence>;
+export const absence = oneOf(['not-member', 'no-response', 'too-old'], 'Why a node gave no report');
+
 const directive = { who: text('Name of the operator; empty if unknown'), since: time() };
 
 /** An operator's directive that is in effect. */
@@ -140,6 +143,7 @@ export const NodeStatus = object({
   version: optional(text('Last reported Picket version; 0.1.0 does not report it')),
   since: time(),
   why: text(),
+  summary: optional(text('`why` without its remedy; absent if it has none')),
   steps: optional(steps),
   health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
   watchdog: optional(WatchdogStatus),
@@ -153,6 +157,7 @@ export const NodeStatus = object({
       up: flag(),
       silentFor: nullable(duration('Age of the last heartbeat on this link')),
       reason: text('Why the link is not up'),
+      silent: optional(onlyTrue('The link is down, and nothing is known except that no heartbeats arrive')),
     }),
   ),
 });
@@ -216,6 +221,7 @@ export const ServiceStatus = object({
   ),
   since: time(),
   why: text(),
+  summary: optional(text('`why` without its remedy; absent if it has none')),
   steps: optional(steps),
 });
 

@@ -271,12 +271,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
         break;
       }
       case 'attempt-failed': {
-        const { method, device, reason, retryAt } = progress;
+        const { method, device, reason, unreachable, retryAt } = progress;
         run.orderedAt = undefined;
         const state = retryAt === null ? 'running' : 'retrying';
         const attempts = run.record.attempts + 1;
         const lastError = `${method}/${device}: ${reason}`;
-        void update(run, { state, method, device, attempts, lastError, retryAt });
+        void update(run, { state, method, device, attempts, lastError, unreachable, retryAt });
         break;
       }
       case 'unhelped': {

@@ -6,6 +6,7 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { Absence } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
@@ -27,7 +28,7 @@ import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
 import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/preflight/guests/guest-types.ts';
 import { guestsHere } from '#src/preflight/guests/guests-here.ts';
 import { checkHost } from '#src/preflight/guests/host-check.ts';
-import { definedBy, judge, type NodeFits, type NodeGuests } from '#src/preflight/guests/judge.ts';
+import { definedBy, judge, type NodeFits } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
 export interface GuestCommandsDeps
@@ -91,22 +92,22 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     argument: object,
     timeout: Millis,
     nothing: T,
-  ): Promise<readonly (T & { readonly node: string; readonly problem: string })[]> {
+  ): Promise<
+    readonly (T & { readonly node: string; readonly problem: string; readonly absence?: Absence })[]
+  > {
     const members = deps.membership().agreement.activeView?.members ?? [];
     return Promise.all(
       deps.config().nodes.map(async ({ id, name: node }) => {
-        const told = (problem: string): T & { node: string; problem: string } => {
-          return { ...nothing, node, problem };
-        };
+        const told = (absence: Absence, problem: string) => ({ ...nothing, node, problem, absence });
         const member = members.find((one) => one.id === id);
-        if (member === undefined) return told('it is no member now');
+        if (member === undefined) return told('not-member', 'it is no member now');
         const reply =
           id === deps.self
             ? await answerHere(question, argument)
             : await deps.rpc().ask(member, question, argument, timeout);
-        if (reply instanceof Error) return told(`it did not answer: ${reply.message}`);
+        if (reply instanceof Error) return told('no-response', `it did not answer: ${reply.message}`);
         const isRefusal = typeof (reply as { readonly code?: unknown }).code === 'string';
-        if (isRefusal) return told("it runs a version of Picket that can't tell");
+        if (isRefusal) return told('too-old', "it runs a version of Picket that can't tell");
         return { ...nothing, problem: '', ...(reply as T), node };
       }),
     );
@@ -117,7 +118,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     names: readonly string[],
     wish: Pick<GuestAddCommand, 'drbd' | 'attributes'> = { drbd: [] },
   ): Promise<GuestsResult> {
-    const hosts: readonly NodeGuests[] = await askAll<HostGuests>('guests-here', {}, LIST_WITHIN, {
+    const hosts = await askAll<HostGuests>('guests-here', {}, LIST_WITHIN, {
       problem: '',
       guests: [],
     });
@@ -143,7 +144,12 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       {},
     );
     return {
-      nodes: hosts.map(({ node, problem, host = [] }) => ({ node, problem, findings: host })),
+      nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
+        node,
+        problem,
+        ...(absence && { absence }),
+        findings: host,
+      })),
       guests: wanted.map((name) => judge(name, services.get(name)?.service ?? null, hosts, fits)),
     };
   }

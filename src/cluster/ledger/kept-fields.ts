@@ -60,6 +60,7 @@ const FENCE: Fields<FenceRecord> = {
   ended: true,
   attempts: true,
   lastError: true,
+  unreachable: true,
   retryAt: true,
   evidence: true,
   alreadyOff: true,

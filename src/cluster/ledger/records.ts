@@ -1,4 +1,5 @@
 /** The ledger's records as the cluster reads and writes them: services and fences. */
+import { legacy } from '#src/conditions/legacy.ts';
 import type { FenceWish } from '#src/fencing/fence-types.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
@@ -37,6 +38,8 @@ export interface FenceRecord {
   readonly ended: number | null;
   readonly attempts: number;
   readonly lastError: string;
+  /** The device did not respond in the last attempt. Read it with `isMute`. */
+  readonly unreachable?: boolean;
   /** Wall-clock ms of the next try; null when none is planned. */
   readonly retryAt: number | null;
   readonly evidence: string;
@@ -105,17 +108,14 @@ export function isOpen({ state }: FenceRecord): boolean {
   return state === 'waiting' || state === 'running' || state === 'retrying';
 }
 
-/** Frozen: releases up to eb1dfd59 store this reason instead of `silent`. */
-const RELEASED_SILENT = 'vanished without leaving';
-
 /** Whether the node was lost only because its heartbeats stopped. */
-export function isSilent({ silent, why = RELEASED_SILENT }: FenceRecord): boolean {
-  return silent ?? why === RELEASED_SILENT;
+export function isSilent({ silent, why }: FenceRecord): boolean {
+  return silent ?? legacy.isSilentLoss(why);
 }
 
 /** Whether neither the host nor its fence device answered: both without power, or behind a network that was cut. */
-export function isMute({ hostSilent, attempts, lastError }: FenceRecord): boolean {
-  return hostSilent === true && attempts > 0 && /no answer|timed out|unreachable/i.test(lastError);
+export function isMute({ hostSilent, attempts, unreachable, lastError }: FenceRecord): boolean {
+  return hostSilent === true && attempts > 0 && (unreachable ?? legacy.isUnreachable(lastError));
 }
 
 /** Fences in the ledger, oldest first. */

@@ -13,22 +13,25 @@ type Nodes = readonly { readonly id: number; readonly name: string }[];
 const FORMER_ADVICE =
   /(: stop all but one copy by hand, then disable and enable it|; clean up there by hand, then disable it, or fence \S+)$/;
 
+const REMOVE_CAUSE = 'first remove the cause of that';
+
 export function needsCleaning({ state }: Pick<ServiceEntry, 'state'>): boolean {
   return state === 'failed' || state === 'error';
 }
 
 /** Why the service is in its state, with the way out where it needs a person. `nodes`: all of cluster.xml. */
-export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
+export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
   const why = entry.why.replace(FORMER_ADVICE, '');
   if (!needsCleaning(entry)) return advise`${why}`;
   const link = entry.foreignState === undefined ? ';' : ', or';
-  return advise`${why}${link} ${cleanUp(id, entry, nodes)}`;
+  const summary = entry.state === 'failed' ? `${why}${link} ${REMOVE_CAUSE}` : why;
+  return { ...advise`${why}${link} ${cleanUp(id, entry, nodes)}`, summary };
 }
 
 export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
   const where = entry.state === 'error' ? 'any node' : suspects(entry, nodes).join(' or ');
   // The same stop would fail in the same way.
-  const first = entry.state === 'failed' ? 'first remove the cause of that; then ' : '';
+  const first = entry.state === 'failed' ? `${REMOVE_CAUSE}; then ` : '';
   return advise`${first}${cleanedOn(id, where, suspects(entry, nodes))}`;
 }
 

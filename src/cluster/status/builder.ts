@@ -219,9 +219,17 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     const address = port === config.heartbeat.port ? ip : `${ip}:${port}`;
     const silentFor = seen?.silentFor === undefined ? null : Math.round(seen.silentFor);
     const dead = input.unbound?.get(index) ?? input.deaf?.get(index);
-    return node.id === self
-      ? { name: link, address, up: dead === undefined, silentFor: null, reason: dead ?? '' }
-      : { name: link, address, up: seen?.up ?? false, silentFor, reason: seen?.reason ?? 'never heard' };
+    if (node.id === self)
+      return { name: link, address, up: dead === undefined, silentFor: null, reason: dead ?? '' };
+    const { up = false, reason = 'never heard', half, deaf } = seen ?? {};
+    return {
+      name: link,
+      address,
+      up,
+      silentFor,
+      reason,
+      ...(!up && !half && !deaf && { silent: true as const }),
+    };
   });
   return {
     id: node.id,
@@ -241,7 +249,10 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
 }
 
 /** Why the node is in its standing; of one that is away, also how it comes back. */
-function whyAway({ id, name, addresses }: NodeConfig, input: StatusInput): Pick<NodeStatus, 'why' | 'steps'> {
+function whyAway(
+  { id, name, addresses }: NodeConfig,
+  input: StatusInput,
+): Pick<NodeStatus, 'why' | 'summary' | 'steps'> {
   const { standing, why } = nodeRecord(input.ledger, id);
   const isAway = standing === 'left' || standing === 'fenced' || standing === 'never';
   const isHeardHere = signOfLife(id, input) !== undefined;
@@ -253,7 +264,7 @@ function whyAway({ id, name, addresses }: NodeConfig, input: StatusInput): Pick<
   const boots = standing === 'fenced' || isToReboot(standbyDirective(input.ledger, id));
   const back = advise`${wayBack(name, boots)}; whether it can be reached: ${ping}`;
   const { text, steps } = why === '' ? back : advise`${why}; ${back}`;
-  return { why: text, steps };
+  return { why: text, summary: why, steps };
 }
 
 function showServices(input: StatusInput): readonly ServiceStatus[] {
@@ -287,6 +298,7 @@ function showService(id: string, input: StatusInput): ServiceStatus {
     ...restartsField(service, entry, now, (node) => nameOf(config, node)),
     since: entry.since,
     why: why.text,
+    ...(why.summary !== undefined && { summary: why.summary }),
     ...(why.steps.length > 0 && { steps: why.steps }),
   };
 }

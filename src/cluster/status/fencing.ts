@@ -42,7 +42,7 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   const failed = failedFence(target.id, input.ledger);
   if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
   const others = present(input).filter(({ id }) => id !== target.id);
-  if (others.length === 0) return fenced('no', 'no other node is here to fence it');
+  if (others.length === 0) return { ...fenced('no', 'no other node is here to fence it'), alone: true };
   const able = others.filter((from) => target.fence.some((method) => works(method, from, target, input)));
   const why = complaintsOf(target, others, input).map(
     ({ by, device, why: words }) => `${by} can't use ${device}: ${words}`,

@@ -3,7 +3,6 @@
 import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
-import type { Advice } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
@@ -27,7 +26,7 @@ export function serviceWhy(
     readonly ledger: Ledger;
     readonly nodes: readonly NodeConfig[];
   },
-): Advice {
+): ReturnType<typeof whyOf> {
   const off = turnedOff(entry);
   if (off !== undefined)
     return { text: `${off}; to start it: ${commandLine(picket('enable', id))}`, steps: [] };

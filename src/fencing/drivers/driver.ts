@@ -125,8 +125,13 @@ export type Answer =
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
   /** Power as read by status. */
   | { readonly kind: 'power'; readonly on: boolean }
-  /** `reason` is one line for an administrator, without secrets. */
-  | { readonly kind: 'failed'; readonly failure: AgentFailure; readonly reason: string };
+  /** `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach the device. */
+  | {
+      readonly kind: 'failed';
+      readonly failure: AgentFailure;
+      readonly reason: string;
+      readonly unreachable?: true;
+    };
 
 /** An answer with the duration of its call. */
 export type AgentAnswer = Answer & { readonly ms: Millis };

@@ -3,7 +3,7 @@
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { alternatives } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
-import { conditionsOf, legacyIdentity } from '#src/conditions/legacy.ts';
+import { conditionsOf, legacy, legacyIdentity } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
@@ -98,11 +98,10 @@ function undecided({ view, waits, node, nodes }: StatusDocument): readonly Findi
   return [{ area: 'quorum', severity: 'error', nodes: [], text, ...since, steps: [start] }];
 }
 
-const ALONE = 'no other node is here to fence it';
-
 function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
   // Whoever is alone misses the other node, not a fence device.
-  if (state === undefined || state.armed === 'unknown' || state.why === ALONE) return [];
+  if (state === undefined || state.armed === 'unknown' || (state.alone ?? legacy.isAlone(state.why)))
+    return [];
   const about = { area: 'fencing', nodes: [name], steps: [picket('fence', name, '--test')] } as const;
   if (state.armed === 'no')
     return [{ ...about, severity: 'error', text: `${name} can't be fenced: ${state.why}` }];

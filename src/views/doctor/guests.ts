@@ -1,16 +1,18 @@
 /** Judges what libvirt of all nodes says about the managed guests. Pure. */
 
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { asStep, type Finding, stepIn, type Well } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
   // A node that is away, or does not answer at all, is told of once.
-  const isAway = (problem: string): boolean => /^it (?:is no member|did not answer: )/.test(problem);
   return [
-    ...nodes.flatMap(({ node, problem, findings }) => [
-      ...(problem === '' || isAway(problem) ? [] : [silent(node, problem)]),
+    ...nodes.flatMap(({ node, problem, absence = legacy.absenceOf(problem), findings }) => [
+      ...(problem === '' || absence === 'not-member' || absence === 'no-response'
+        ? []
+        : [silent(node, problem)]),
       ...findings.map((one) => ofHost(node, one, guests[0]?.name ?? '')),
     ]),
     ...guests.flatMap(ofGuest),

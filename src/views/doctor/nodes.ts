@@ -1,6 +1,7 @@
 /** Judges what the nodes tell of themselves: daemon, key file, clock, disk, what they lack for cluster.xml. Pure. */
 
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { listed, times } from '#src/conditions/words.ts';
@@ -24,6 +25,12 @@ const CLOCKS_DIFFER: Millis = 1_000;
 const LITTLE_ROOM = 100 * 1024 ** 2;
 const SLOW_WRITE: Millis = 1_000;
 
+const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
+  disk: 'journalctl -k -p warning -n 20',
+  clocks: 'systemctl status systemd-timedated',
+  daemon: 'systemctl is-system-running',
+};
+
 export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {
   return nodes.flatMap((one) => {
     const { node, look } = one;
@@ -40,9 +47,9 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
 }
 
 /** A node that is no member is told of by the status. */
-function unseen({ node, problem }: DoctorNode): readonly Finding[] {
-  if (problem.startsWith('it is no member')) return [];
-  const isOld = problem.startsWith('its version');
+function unseen({ node, problem, absence = legacy.absenceOf(problem) }: DoctorNode): readonly Finding[] {
+  if (absence === 'not-member') return [];
+  const isOld = absence === 'too-old';
   const text = isOld ? `${node} can't tell how its host is: its picketd is older` : `${node}: ${problem}`;
   const steps = [isOld ? asStep('picket --version', node) : asStep('systemctl status picket', node)];
   return [{ area: 'daemon', severity: isOld ? 'warning' : 'error', nodes: [node], text, steps }];
@@ -51,7 +58,7 @@ function unseen({ node, problem }: DoctorNode): readonly Finding[] {
 /** What a host tells also without its daemon. */
 export function hostFindings(
   node: string,
-  { unit, clock, disk, slowest, silent }: HostFacts,
+  { unit, clock, disk, slowest, silent, silentAreas }: HostFacts,
   now: Millis,
 ): readonly Finding[] {
   const found: Finding[] = [];
@@ -65,12 +72,9 @@ export function hostFindings(
     const when = since === undefined || since === null ? {} : { since };
     found.push({ area, severity, nodes: [node], text, steps: [asStep(command, node)], ...when });
   };
-  for (const text of silent) {
-    if (text.startsWith('the disk')) add('disk', 'error', text, 'journalctl -k -p warning -n 20');
-    else if (text.startsWith('the time'))
-      add('clocks', 'warning', text, 'systemctl status systemd-timedated');
-    else if (text.startsWith('systemd')) add('daemon', 'warning', text, 'systemctl is-system-running');
-    else add('cluster.xml', 'warning', text, 'picket check');
+  for (const [index, text] of silent.entries()) {
+    const area = silentAreas?.[index] ?? legacy.silentArea(text);
+    add(area, area === 'disk' ? 'error' : 'warning', text, AFTER_TIMEOUT[area] ?? 'picket check');
   }
   if (unit !== undefined && !unit.atBoot)
     add('daemon', 'error', 'picketd does not start when the host boots', 'systemctl enable picket');

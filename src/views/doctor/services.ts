@@ -33,7 +33,7 @@ function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly F
   };
   if (state === 'failed' || state === 'error') {
     // Disabled and enabled again it starts anew; who only disables it has forgotten it by noon.
-    const text = `${stuckText(service)}: ${withoutRemedy(why, steps)}`;
+    const text = `${stuckText(service)}: ${service.summary ?? withoutRemedy(why, steps)}`;
     const wayOut = steps.length > 0 ? steps : [picket('explain', id)];
     found.push({ ...about, severity: 'error', text, steps: wayOut });
   } else if (unsteady !== undefined) {

@@ -1,8 +1,7 @@
 /** The nodes of `picket status`: who is in, since when, how each link is, and why when something is wrong. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
-import { commandLine } from '#src/conditions/step.ts';
+import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Paint, Palette } from '#src/views/columns.ts';
 import type { Cell } from '../columns.ts';
@@ -57,12 +56,14 @@ export function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeSta
   );
 }
 
-const SILENT = ['', 'not heard', 'never heard'];
+function isSilent({ silent, reason }: NodeStatus['links'][number]): boolean {
+  return silent ?? legacy.isSilentLink(reason);
+}
 
 /** Of a node that is away it goes without saying that its links are silent. */
 function strangeLinks({ name: node, links: all }: NodeStatus, status: StatusDocument): readonly string[] {
   if (conditionsOf(status).some(({ alive }) => alive?.includes(node))) return [];
-  const strange = all.filter(({ up, reason }) => !up && !SILENT.includes(reason));
+  const strange = all.filter((link) => !link.up && !isSilent(link));
   return byReason(strange.map(({ name, reason }) => [name, reason]));
 }
 
@@ -133,9 +134,8 @@ function nodeWhy(node: NodeStatus): string {
 }
 
 /** Without the way back that a daemon adds: it stands with what the node's absence means. */
-export function whyAway({ why, steps: [step] = [] }: NodeStatus): string {
-  const at = step === undefined ? -1 : why.indexOf(commandLine(step));
-  return at < 0 ? why : why.slice(0, Math.max(0, why.lastIndexOf('; ', at)));
+export function whyAway({ why, summary, steps = [] }: NodeStatus): string {
+  return summary ?? legacy.whyAway(why, steps);
 }
 
 function reasons(node: NodeStatus): readonly string[] {
@@ -150,11 +150,12 @@ function reasons(node: NodeStatus): readonly string[] {
 
 function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] = []): readonly string[] {
   return byReason(
-    all.flatMap(({ name, up, silentFor, reason }): readonly (readonly [string, string])[] => {
+    all.flatMap((link): readonly (readonly [string, string])[] => {
+      const { name, up, silentFor, reason } = link;
       if (up || told.includes(name)) return [];
       if (local) return [[name, reason]];
       const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
-      return [[name, SILENT.includes(reason) ? silent : `${reason}, ${silent}`]];
+      return [[name, isSilent(link) ? silent : `${reason}, ${silent}`]];
     }),
   );
 }

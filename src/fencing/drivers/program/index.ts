@@ -63,9 +63,17 @@ export function readOutcome(outcome: CommandOutcome, device: FenceDevice, action
       // Agents whose monitor is their status say 2 for a node that is off: the device answers, and that was the
       // question.
       if (action === 'monitor' && outcome.code === 2) return { kind: 'ok', text: outcome.stdout };
-      return failed('refused', reason);
+      return refused(outcome, reason);
     }
   }
+}
+
+/** Errors with which the fence agents and their libraries report a network failure. */
+const UNREACHABLE = /timed out(?! waiting)|unreachable|no (?:answer|response)/i;
+
+function refused({ stdout, stderr }: Extract<CommandOutcome, { kind: 'exited' }>, reason: string): Answer {
+  const isUnreachable = UNREACHABLE.test(stderr) || UNREACHABLE.test(stdout);
+  return { kind: 'failed', failure: 'refused', reason, ...(isUnreachable && { unreachable: true }) };
 }
 
 /**
@@ -79,7 +87,7 @@ function readPower(outcome: Extract<CommandOutcome, { kind: 'exited' }>, reason:
     case 0:
       return said === 'off' ? garbage('status exits 0 (on) but prints off') : { kind: 'power', on: true };
     case 1:
-      return failed('refused', reason);
+      return refused(outcome, reason);
     case 2:
       if (said === 'on') return garbage('status exits 2 (off) but prints on');
       if (said === undefined && meaningfulLines(outcome.stderr).length > 0) {
