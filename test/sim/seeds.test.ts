@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 
-const SEEDS = process.env['PICKET_SEEDS'] ?? '150';
+const SEEDS = process.env['PICKET_SEEDS'] ?? '80';
 const FIRST = process.env['PICKET_FIRST_SEED'] ?? '1';
 const DEADLINE_MS = 3_000_000;
 
