@@ -5,9 +5,9 @@ import { follow } from '#src/host/follow.ts';
 import { hostError } from '#src/host/host-error.ts';
 import { launch } from '#src/host/launch.ts';
 import { launchError, launched } from '#src/host/launcher.ts';
-import type { Command, CommandOutcome, Commands, Millis, ProcessId } from '#src/host/ports.ts';
+import type { Command, CommandOutcome, Commands, HostError, Millis, ProcessId } from '#src/host/ports.ts';
 import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
-import { type Exit, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** Time from TERM to KILL. */
@@ -38,7 +38,7 @@ async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutco
   try {
     begun = await spawnFor({ ...command, ...launched(command) });
   } catch (error) {
-    return { kind: 'not-started', reason: hostError(error, `start ${command.file}`).message };
+    return failedToStart(hostError(error, `start ${command.file}`));
   }
   const { child, output } = begun;
   output.begin();
@@ -46,12 +46,19 @@ async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutco
     const end = await awaitEnd(child, command, cancel);
     const [stdout, stderr] = [output.stdout.text(), output.stderr.text()];
     const error = end.kind === 'exited' ? launchError(end.code, stderr) : undefined;
-    if (error !== undefined)
-      return { kind: 'not-started', reason: notStarted(command, error, stderr).message };
+    if (error !== undefined) return failedToStart(notStarted(command, error, stderr));
     return { ...end, stdout, stderr };
   } finally {
     output.close();
   }
+}
+
+function failedToStart(error: HostError): CommandOutcome {
+  return {
+    kind: 'not-started',
+    reason: error.message,
+    ...(error instanceof MissingProgramError && { missing: true }),
+  };
 }
 
 async function spawnFor(command: Command): Promise<Begun> {

@@ -133,7 +133,8 @@ export type CommandOutcome =
   | { readonly kind: 'signalled'; readonly signal: string; readonly stdout: string; readonly stderr: string }
   | { readonly kind: 'timed-out'; readonly stdout: string; readonly stderr: string }
   | { readonly kind: 'cancelled'; readonly stdout: string; readonly stderr: string }
-  | { readonly kind: 'not-started'; readonly reason: string };
+  /** `missing`: the program, or its interpreter, does not exist. */
+  | { readonly kind: 'not-started'; readonly reason: string; readonly missing?: true };
 
 /** A process that can be told from a later one with the same pid. */
 export interface ProcessId {

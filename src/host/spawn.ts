@@ -107,11 +107,13 @@ function readLines(stream: Readable | null, line: (text: string) => void): void 
   });
 }
 
+export class MissingProgramError extends HostError {}
+
 /** The system's error in words for an administrator. */
 export function notStarted(spec: Pick<SpawnSpec, 'file' | 'env'>, code: string, message: string): HostError {
   switch (code) {
     case 'ENOENT':
-      return new HostError(code, `cannot start ${spec.file}: ${missing(spec)}`);
+      return new MissingProgramError(code, `cannot start ${spec.file}: ${missing(spec)}`);
     case 'EACCES':
       return new HostError(
         code,

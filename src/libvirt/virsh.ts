@@ -89,7 +89,7 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
     case 'cancelled':
       return silent('cancelled', { late: true });
     case 'not-started':
-      return silent(outcome.reason, { missing: /no such program/.test(outcome.reason) });
+      return silent(outcome.reason, { missing: outcome.missing === true });
   }
 }
 

@@ -152,7 +152,8 @@ export function createCommands(
       const id = processes.spawn(command, (outcome) => {
         if (!over) end(outcome);
       });
-      if (id === undefined) return Promise.resolve({ kind: 'not-started', reason: 'no such program' });
+      if (id === undefined)
+        return Promise.resolve({ kind: 'not-started', reason: 'no such program', missing: true });
       command.started?.(id);
       const stop = (kind: 'timed-out' | 'cancelled'): void => {
         if (over || life.over) return;

@@ -33,7 +33,7 @@ export function pretend(host: PretendedHost): AskPorts & { readonly ran: readonl
     const stdout = answer(host, command) ?? host.prints?.[line] ?? host.prints?.[command.file];
     return Promise.resolve(
       stdout === undefined
-        ? { kind: 'not-started', reason: `cannot start ${command.file}: no such program` }
+        ? { kind: 'not-started', reason: `cannot start ${command.file}: no such program`, missing: true }
         : { kind: 'exited', code: 0, stdout, stderr: '' },
     );
   };

@@ -156,7 +156,11 @@ test('what a host can not give is named with the reason, and asked for once', as
         asked.push([file, ...args].join(' '));
         if (file === 'virsh') return { kind: 'timed-out', stdout: '', stderr: '' };
         if (file === 'drbdadm')
-          return { kind: 'not-started', reason: 'cannot start drbdadm: no such program in PATH' };
+          return {
+            kind: 'not-started',
+            reason: 'cannot start drbdadm: no such program in PATH',
+            missing: true,
+          };
         return exited('fine');
       },
       follow: (_program, _line, ended) => {

@@ -53,7 +53,7 @@ export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<strin
 function whyFailed(outcome: CommandOutcome, timeout: Millis): string | undefined {
   switch (outcome.kind) {
     case 'not-started':
-      return outcome.reason.includes('no such program') ? 'not installed' : outcome.reason;
+      return outcome.missing ? 'not installed' : outcome.reason;
     case 'timed-out':
       return `no answer within ${Math.round(timeout / 1000)} s`;
     case 'signalled':
