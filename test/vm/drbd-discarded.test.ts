@@ -1,84 +1,119 @@
 /** `picket drbd use-data` discards the newer copy, and its host returns. The kernel's DRBD then reports a split brain. */
-import { expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS, statusWhen, together } from './cluster.ts';
-import type { DrbdGuest } from './drbd-guest.ts';
-import { tellStories } from './stories.ts';
+import {
+  boot,
+  createVmCluster,
+  lastConsoles,
+  ownerOf,
+  PATIENCE_MS,
+  startPicket,
+  statusWhen,
+  together,
+} from './cluster.ts';
+import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
+import type { VmLab } from './lab.ts';
 
-let guest: DrbdGuest;
-/** The guest's counter goes back once, because the operator chooses the older copy. */
-let rollback: readonly string[] = [];
+/** The service is only the disk. A guest inside an emulated host would add minutes, and no evidence. */
+const RM = `  <rm auto_failback="off">
+    <failoverdomains>
+      <failoverdomain name="prefer-n1" ordered="1">
+        <failoverdomainnode name="n1" priority="1"/><failoverdomainnode name="n2" priority="2"/>
+      </failoverdomain>
+    </failoverdomains>
+    <service name="data" domain="prefer-n1"><drbd name="data" resource="r0"/></service>
+  </rm>`;
 
-tellStories(
-  'drbd',
-  (made) => {
-    guest = made;
-  },
-  (message) => rollback.includes(message),
-);
+let lab: VmLab;
+let drbd: VmDrbd;
+let boots: Record<string, string>;
 
-const shell = (node: string, script: string): Promise<string> =>
-  guest.lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
-const writeLabel = (node: string, label: string): Promise<string> =>
-  shell(node, `echo ${label} | dd of=/dev/drbd0 bs=1M seek=40 conv=sync,notrunc oflag=direct`);
-const readLabel = (node: string): Promise<string> =>
-  shell(node, 'dd if=/dev/drbd0 bs=1M skip=40 count=1 iflag=direct | tr -d "\\000"');
+const shell = (node: string, script: string) =>
+  lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+const writeLabel = (node: string, label: string) =>
+  shell(node, `echo ${label} | dd of=/dev/drbd0 bs=4k seek=100 conv=sync,notrunc oflag=direct`);
+const readLabel = (node: string) =>
+  shell(node, 'dd if=/dev/drbd0 bs=4k skip=100 count=1 iflag=direct | tr -d "\\000"');
+const runsOn = (node: string) =>
+  statusWhen(lab, node, `the service on ${node}`, (status) => ownerOf(status, 'data') === node);
+
+beforeAll(async () => {
+  const files = await drbdFiles({ patience: 80 });
+  lab = await createVmCluster({
+    rm: RM,
+    deadtime: '30s',
+    initdead: '100s',
+    agent: 'fence_ipmi',
+    later: true,
+    files,
+  });
+  drbd = drbdOf(lab);
+  boots = { ...(await boot(lab)) };
+  await drbd.create();
+  await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
+  await runsOn('n1');
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
+});
+afterAll(async () => lab?.destroy());
 
 async function dies(node: string): Promise<void> {
-  await guest.lab.setStuck(node, true);
-  await guest.lab.powerOff(node);
+  await lab.setStuck(node, true);
+  await lab.powerOff(node);
 }
 
 async function returns(node: string): Promise<void> {
-  await guest.lab.setStuck(node, false);
-  await guest.lab.powerOn(node);
-  guest.boots[node] = await guest.lab.reach(node, guest.boots[node]);
+  await lab.setStuck(node, false);
+  await lab.powerOn(node);
+  boots[node] = await lab.reach(node, boots[node]);
 }
 
 test('an operator chooses the older copy', async () => {
   await dies('n2');
-  await guest.drbd.when('n1', 'I/O without the peer', /ro:Primary.* ds:UpToDate\/Outdated C r/);
+  await drbd.when('n1', 'I/O without the peer', /ro:Primary.* ds:UpToDate\/Outdated C r/);
   await writeLabel('n1', 'discarded');
   await dies('n1');
   await returns('n2');
-  await statusWhen(guest.lab, 'n2', 'its wait', ({ waits }) =>
-    waits.some(({ steps }) => steps !== undefined),
-  );
-  await guest.drbd.when('n2', 'a copy that may be old', /ds:Consistent\//);
+  await statusWhen(lab, 'n2', 'its wait', ({ waits }) => waits.some(({ steps }) => steps !== undefined));
+  await drbd.when('n2', 'a copy that may be old', /ds:Consistent\//);
   await shell('n2', 'picket confirm-down n1 --yes');
   await shell('n2', 'picket drbd use-data r0 n2 --yes');
-  await guest.runsOn('n2');
+  await runsOn('n2');
+  expect(await readLabel('n2')).toBe('');
   await writeLabel('n2', 'chosen');
-  rollback = await guest.doubles();
-  expect(rollback.length).toBeLessThanOrEqual(1);
 });
 
-test('the discarded copy returns as UpToDate, and the guest does not start on it', async () => {
+test('the discarded copy returns as UpToDate, and the service does not start on it', async () => {
   await returns('n1');
-  await together(guest.lab);
-  await guest.drbd.when('n1', 'a split brain', /cs:StandAlone ro:Secondary.* ds:UpToDate\/Outdated/);
+  await together(lab);
+  await drbd.when('n1', 'a split brain', /cs:StandAlone ro:Secondary.* ds:UpToDate\/Outdated/);
   await until(
     'the reason against n1',
     async () =>
-      /n1.*an operator chose the copy on n2/.test(await shell('n2', 'picket explain web0')) || undefined,
+      /n1.*an operator chose the copy on n2/.test(await shell('n2', 'picket explain data')) || undefined,
     PATIENCE_MS,
   );
-  await shell('n2', 'picket stop web0 && picket enable web0');
-  expect(await guest.place()).toBe('n2');
-  await guest.ticks();
+  await shell('n2', 'picket stop data && picket enable data');
+  expect(await drbd.state('n1')).toContain('ro:Secondary');
   expect(await readLabel('n2')).toBe('chosen\n');
 });
 
 test('the commands in status overwrite the discarded copy', async () => {
   const isSplit = ({ warning }: { readonly warning: string }): boolean => warning.includes('split brain');
-  const { advice = [] } = await statusWhen(guest.lab, 'n1', 'advice', (status) =>
+  const { advice = [] } = await statusWhen(lab, 'n1', 'advice', (status) =>
     (status.advice ?? []).some(isSplit),
   );
   for (const step of advice.find(isSplit)?.steps ?? []) await shell(step.on ?? '', commandLine(step));
-  await guest.settled('n2');
-  await statusWhen(guest.lab, 'n1', 'no split brain', (status) => !(status.advice ?? []).some(isSplit));
-  await guest.migrate('n1');
-  await guest.ticks();
+  await drbd.when('n1', 'a completed resync', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
+  await statusWhen(lab, 'n1', 'no split brain', (status) => !(status.advice ?? []).some(isSplit));
+  await until(
+    'a relocation to n1',
+    async () =>
+      (await lab.exec('n1', ['picket', 'relocate', 'data', 'n1'], { timeout: PATIENCE_MS })).code === 0 ||
+      undefined,
+    PATIENCE_MS,
+  );
   expect(await readLabel('n1')).toBe('chosen\n');
 });
