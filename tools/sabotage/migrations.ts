@@ -149,8 +149,8 @@ export const MIGRATIONS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/services/moved-externally.ts',
-        find: "if (state === 'running') resolve(member);",
-        replace: "if (state === 'running' && service === '') resolve(member);",
+        find: "if (look.state === 'running' || look.active) resolve(member);",
+        replace: "if (look.active) resolve(member);",
       },
     ],
     seeds: 1,

@@ -1,6 +1,9 @@
 /** One round of synchronization between the local libvirt and the cluster, for one guest. */
+
+import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/definition-here.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -28,8 +31,21 @@ export interface SyncResult {
   readonly isPending?: boolean;
 }
 
-/** `booted` holds the images that the definition named, if the guest has just been started. Rejects on disk errors. */
+/** `booted` holds the images that the definition named, if the guest has just been started. Never rejects. */
 export async function syncGuest(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
+  try {
+    return await syncAll(context, booted);
+  } catch (error) {
+    const { guest, nodeName } = context;
+    const cause = errorMessage(error);
+    const outdated = `cannot synchronize its state: ${cause}`;
+    const ranLast = usageRecord(context.ledger(), guest)?.by === nodeName;
+    const unrecorded = ranLast ? problem(`get its newest state from ${nodeName}`, cause) : undefined;
+    return { outdated, unrecorded, problems: [outdated] };
+  }
+}
+
+async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
   const { guest, nodeName, baselines } = context;
   const readAt = context.ports.clock.wall();
   const found = await readGuest(context.virsh, guest);
@@ -95,6 +111,9 @@ async function isInTransit(
     return context.purpose === 'poll' && (isMigrating || (isOwner && entry.state === 'starting'));
   if (isMigrating) return context.purpose === 'poll' || !isOwner;
   if (isOwner && (ranHere || entry.state === 'started')) return false;
+  // A second copy has booted from older state. While Picket does not manage the guest, it may have been migrated manually.
+  const isSecondCopy = context.runsOn !== undefined || (!isOwner && entry?.state === 'error');
+  if (isSecondCopy && !isUnmanaged(context.ledger(), context.service)) return true;
   // A paused copy that a failed migration left behind may have an empty TPM, so its state must not be recorded.
   return !(await runsHere(context.virsh, context.guest));
 }

@@ -5,7 +5,7 @@
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import { type Cancel, errorMessage, type Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { libvirtFiles, libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -107,15 +107,6 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     return result;
   }
 
-  async function round(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
-    try {
-      return await syncGuest(context, booted);
-    } catch (error) {
-      const outdated = `cannot synchronize its state: ${errorMessage(error)}`;
-      return { outdated, problems: [outdated] };
-    }
-  }
-
   /** Changes whenever libvirt or the ledger has something new about the guest. */
   async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
     const ledger = deps.ledger();
@@ -133,7 +124,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     await exclusive(
       guest,
       async (context) => {
-        const result = await round(context);
+        const result = await syncGuest(context);
         const { local, silent, problems, isPending } = result;
         const hasFirmware = local?.live !== undefined && firmwarePaths(local.live).length > 0;
         const isUrgent = hasFirmware || silent !== undefined || problems.length > 0 || isPending === true;
@@ -173,7 +164,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
 
   return {
     sync: async (guest, purpose, booted) =>
-      (await exclusive(guest, (context) => round(context, booted), purpose)) ?? { problems: [] },
+      (await exclusive(guest, (context) => syncGuest(context, booted), purpose)) ?? { problems: [] },
     exclusive,
     follow() {
       // The snapshot metadata is missing after a migration, so it is restored without waiting for the next poll.

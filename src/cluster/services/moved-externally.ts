@@ -17,8 +17,6 @@ export interface ExternalMovesDeps {
  * not keep the guests of the others down.
  */
 const PATIENCE_MS: Millis = 10_000;
-/** Limit for an answer. It exceeds the time that a probe waits for libvirt before it looks for the guest's process. */
-const ANSWER_MS: Millis = 60_000;
 const LOOK_AGAIN_MS: Millis = 500;
 
 /** Finds another member that runs the service; undefined when none does, or `current` is over. Never rejects. */
@@ -36,19 +34,18 @@ export async function findMovedExternally(
   async function lookOn(member: NodeId): Promise<void> {
     while (!over.signal.aborted && current()) {
       const look = await perform(member, service, 'probe');
-      const state = look.kind === 'done' ? look.state : 'may-run';
-      const isLast = state !== 'may-run' || clock.now() >= end;
-      if (state === 'running') resolve(member);
-      // The guest's process exists there, although its libvirt does not answer.
-      if (isLast && look.kind === 'done' && look.active) resolve(member);
-      if (isLast) return;
+      // A member that has not probed proves nothing, however long that takes.
+      if (look.kind === 'done' && (look.state !== 'may-run' || clock.now() >= end)) {
+        // With `active`, the guest's process exists there, although its libvirt does not answer.
+        if (look.state === 'running' || look.active) resolve(member);
+        return;
+      }
       await pause(clock, LOOK_AGAIN_MS, over.signal);
     }
   }
 
   const others = [...members].filter((member) => member !== node);
   void Promise.all(others.map(lookOn)).then(() => resolve(undefined));
-  void pause(clock, ANSWER_MS, over.signal).then(() => resolve(undefined));
   const found = await promise;
   over.abort();
   return found;

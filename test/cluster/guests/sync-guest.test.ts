@@ -1,9 +1,11 @@
-/** One round of synchronization for a guest that is not defined on this node. */
+/** One round of synchronization on a node that does not run the guest, or should not. */
 import { expect, test } from 'vitest';
 import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
+import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { play } from '#test/agents/vm/play.ts';
+import { entry } from '#test/resources/service-samples.ts';
 
 test('the snapshots of a guest that was undefined here are no longer treated as current', async () => {
   const { operation, during } = play({ dumpxml: [{ error: "failed to get domain 'g'" }] });
@@ -25,3 +27,51 @@ test('the snapshots of a guest that was undefined here are no longer treated as 
   expect(await during(syncGuest(context as never))).toEqual({ problems: [] });
   expect(baseline.snapshots).toBeUndefined();
 });
+
+const RUNNING = "<domain type='kvm' id='3'><name>g</name><devices></devices></domain>";
+
+async function syncRunning(records: Record<string, object>, more: object) {
+  const { operation, during } = play({ dumpxml: [RUNNING], domstate: ['running'] });
+  const updates: Baseline[] = [];
+  const context = {
+    self: 1,
+    nodeName: 'n1',
+    guest: 'g',
+    service: 'vm:g',
+    purpose: 'flush',
+    ports: operation.ports,
+    virsh: await libvirtOf(operation.ports, operation.resource.attributes),
+    ledger: () => new Map(Object.entries(records).map(([key, value]) => [key, { key, value }])),
+    baselines: {
+      get: async () => ({}),
+      update: async (_guest: string, change: Baseline) => updates.push(change),
+    },
+    ...more,
+  };
+  return { result: await during(syncGuest(context as never)), updates };
+}
+
+test.each([
+  ['started', 2],
+  ['error', undefined],
+] as const)('a second copy of a guest that is %s on another node records nothing', async (state, runsOn) => {
+  const { result, updates } = await syncRunning({ 'vm:g': entry(state, { owner: 2 }) }, { runsOn });
+  expect(result.problems).toEqual([]);
+  expect(updates).toEqual([]);
+});
+
+test.each([
+  ['n1', 'cannot get its newest state from n1: EIO'],
+  ['n2', undefined],
+])(
+  'a disk error prevents a start elsewhere only on the node that ran the guest last (%s)',
+  async (by, unrecorded) => {
+    const baselines = { get: () => Promise.reject(new Error('EIO')) };
+    const { result } = await syncRunning(
+      { [guestKey('g', 'usage')]: { by, since: 1, disks: [] } },
+      { baselines },
+    );
+    expect(result.outdated).toBe('cannot synchronize its state: EIO');
+    expect(result.unrecorded).toBe(unrecorded);
+  },
+);

@@ -90,3 +90,16 @@ it('a guest that is stopped just after it has arrived is resumed first, so that 
     `stop ${WEB}@2`,
   ]);
 });
+
+it('a guest is not started while another member refuses to probe for it', async () => {
+  const answers: Record<string, Performed[]> = {};
+  const { controller, orders, pass, where } = await guest(answers);
+  controller.apply(WEB, { type: 'disable' });
+  await pass(5_000);
+  answers['probe@2'] = [...refusals(200), RUNNING];
+  orders.length = 0;
+  controller.apply(WEB, { type: 'enable', target: 1 });
+  await pass(120_000);
+  expect(orders).not.toContain(`start ${WEB}@1`);
+  expect(where()).toBe('web@2');
+});
