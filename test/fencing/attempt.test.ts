@@ -51,7 +51,12 @@ test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
 
 test('a device that was silent is not asked again: it was told nothing', async () => {
   const ports = answering(SILENT);
-  expect(await shoot(ports, plan(1), never)).toEqual({ kind: 'failed', device: 'd1', reason: 'no answer' });
+  expect(await shoot(ports, plan(1), never)).toEqual({
+    kind: 'failed',
+    device: 'd1',
+    reason: 'no answer',
+    unreachable: true,
+  });
   expect(ports.asked).toEqual(['off d1']);
 });
 
