@@ -111,7 +111,8 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
     for (const { pid } of await processesOf(cluster)) killQuietly(pid);
     if (task.result?.state === 'fail')
       for (const { node, log } of daemons) console.error(`--- picketd on ${node}\n${log()}`);
-    await rm(folder, { recursive: true, force: true });
+    // A killed process can still complete a write.
+    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
   });
 
   const self: TestCluster = {
