@@ -52,7 +52,7 @@ export function makeBed(): Bed {
     clear: () => {
       for (const process of recorded(join(folder, 'run', 'process')))
         ports.commands.signalGroup(process, 'SIGKILL');
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }

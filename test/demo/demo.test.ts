@@ -14,7 +14,7 @@ let temporary: string;
 beforeEach(() => {
   temporary = mkdtempSync(join(tmpdir(), 'pkd-'));
 });
-afterEach(() => rmSync(temporary, { recursive: true, force: true }));
+afterEach(() => rmSync(temporary, { recursive: true, force: true, maxRetries: 10 }));
 
 /** Processes (not zombies) that have anything of this run's temporary folder in their command line or output. */
 function leftovers(): readonly string[] {

@@ -160,7 +160,7 @@ export async function createLab({
   const destroy = async (): Promise<void> => {
     guard.stdin.end();
     await gone;
-    await rm(folder, { recursive: true, force: true });
+    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
   };
   const places = new Map(
     nodes.map((node, index) => [node, { lab: folder, prefix, node, index, small: smallBmc }]),

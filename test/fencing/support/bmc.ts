@@ -95,7 +95,7 @@ export async function startBmc(): Promise<Bmc> {
     },
     stop: async () => {
       await ended(process);
-      await rm(dir, { recursive: true, force: true });
+      await rm(dir, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }

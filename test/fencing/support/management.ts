@@ -72,6 +72,6 @@ export async function selfSigned(): Promise<Certificate> {
     await promisify(execFile)('openssl', [...request, ...subject, '-keyout', key, '-out', cert]);
     return { key: await readFile(key, 'utf8'), cert: await readFile(cert, 'utf8') };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
   }
 }

@@ -63,7 +63,7 @@ pass .1.3.6.1.4.1.318.1.1.12.3 ${dir}/outlets
       const exit = new Promise((resolve) => snmpd.once('exit', resolve));
       snmpd.kill('SIGKILL');
       await exit;
-      await rm(dir, { recursive: true, force: true });
+      await rm(dir, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }

@@ -72,7 +72,7 @@ export async function startVirshHost(): Promise<VirshHost> {
       const exit = new Promise((resolve) => sshd.once('exit', resolve));
       sshd.kill('SIGTERM');
       await exit;
-      await rm(dir, { recursive: true, force: true });
+      await rm(dir, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }
