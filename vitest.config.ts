@@ -18,10 +18,10 @@ const PROGRAMS = [
   'test/resources/node/{local-services,local-strays}.test.ts',
   'test/web/program.test.ts',
 ];
-/** Real daemons that need root, a Debian package or the npm registry. */
+/** Real daemons that need root or a Debian package. */
 const CLUSTERS = [
   'test/{integration,lab}/**/*.test.ts',
-  'test/daemon/{drbd,ledger,package,released-state,signals,strangers,systemd}.test.ts',
+  'test/daemon/{drbd,ledger,released-state,signals,strangers,systemd}.test.ts',
 ];
 const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
 /** Searches that take minutes of CPU time, but no real time. */
@@ -33,7 +33,7 @@ const EXHAUSTIVE = [
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(bmc|duel|return|methods)|membership-3|guest-(migration|agent|guard)|guests-(behind|migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
+  /(fencing-(bmc|duel|return|methods)|membership-3|guest-guard|guests-(migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -70,7 +70,7 @@ export default defineConfig({
         ...COMPUTING,
       },
       { name: 'loopback', include: LOOPBACK, exclude: CLUSTERS, ...REAL_TIME },
-      { name: 'programs', include: PROGRAMS, ...COMPUTING },
+      { name: 'programs', include: PROGRAMS, ...REAL_TIME },
       {
         name: 'clusters',
         include: CLUSTERS,

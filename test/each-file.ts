@@ -7,7 +7,7 @@ fc.configureGlobal({ seed: Number(process.env['PICKET_SEED'] ?? 1) });
 
 beforeEach(({ signal, task }) => {
   // The other projects compute in simulated time, where a timeout indicates a hang.
-  if (!['loopback', 'clusters'].includes(task.file.projectName ?? '')) return;
+  if (!['loopback', 'programs', 'clusters'].includes(task.file.projectName ?? '')) return;
   // On a timeout, vitest aborts the signal with the error that fails the test.
   signal.addEventListener('abort', () => {
     if (signal.reason instanceof Error) missedDeadline(signal.reason);

@@ -11,6 +11,11 @@ export const LAB_STORIES: readonly string[] = [
   'guest-agent',
   'guests-drbd-discarded',
   'membership-5',
+  'guest-migration',
+  'guests-behind',
+  'at-3am-lost',
+  'installation',
+  'npm-package',
 ];
 
 /** Beginnings of their files' names in test/integration: these need no virtual machines. */
@@ -19,7 +24,6 @@ export const LONG_STORIES: readonly string[] = [
   'fencing-duel',
   'guests-source-dies',
   'guests-torn-migration',
-  'installation',
   'simulate',
   'fencing-false-off',
   'episodes/episodes',

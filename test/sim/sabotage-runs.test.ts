@@ -6,14 +6,18 @@ import { availableParallelism } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { runSimulation } from '#src/sim/scenario/run.ts';
+import { thorough } from '#test/thorough.ts';
 import { SABOTAGES } from '../../tools/sabotage/list.ts';
 import { runSabotages } from '../../tools/sabotage/run.ts';
 
+/** All of them take a quarter of an hour, so CI runs a sample and `npm run test:lab` runs the rest. */
+const NAMES = SABOTAGES.map(({ name }) => name).filter((_, index) => thorough || index % 5 === 0);
+
 describe('the simulator', () => {
   test('notices every sabotage, by a rule that it breaks', { timeout: 3_000_000 }, async () => {
-    const { summary, trials } = await runSabotages(['all'], { jobs: availableParallelism() });
+    const { summary, trials } = await runSabotages(NAMES, { jobs: availableParallelism() });
     expect(summary.missed.map((name) => trials.find((trial) => trial.name === name))).toEqual([]);
-    expect(summary).toMatchObject({ sabotages: SABOTAGES.length, caught: SABOTAGES.length });
+    expect(summary).toMatchObject({ sabotages: NAMES.length, caught: NAMES.length });
   });
 
   test('notices nothing where nothing is wrong', async () => {
