@@ -88,7 +88,16 @@ test('an operator chooses the older copy', async () => {
 test('the discarded copy returns as UpToDate, and the service does not start on it', async () => {
   await returns('n1');
   await together(lab);
-  await drbd.when('n1', 'a split brain', /cs:StandAlone ro:Secondary.* ds:UpToDate\/Outdated/);
+  // The side that detects the split brain first gives up the connection. The other one may keep trying.
+  await until(
+    'a split brain',
+    async () =>
+      (await lab.console('n2')).includes('Split-Brain detected') ||
+      (await lab.console('n1')).includes('Split-Brain detected') ||
+      undefined,
+    PATIENCE_MS,
+  );
+  await drbd.when('n1', 'a disconnected copy', /ro:Secondary\/Unknown ds:UpToDate\/Outdated/);
   await until(
     'the reason against n1',
     async () =>

@@ -77,11 +77,14 @@ function depth(line: string): number {
 
 function connection(name: string, fields: ReadonlyMap<string, string>): ConnectionDraft {
   const id = fields.get('node-id');
+  const state = fields.get('connection') ?? 'Connected';
+  const peerRole = fields.get('role') ?? 'Unknown';
   return {
     name,
     peerId: /^\d+$/.test(id ?? '') ? Number(id) : undefined,
-    state: fields.get('connection') ?? 'Connected',
-    peerRole: fields.get('role') ?? 'Unknown',
+    // DRBD reports Connected during the handshake, which can still end in a split brain. The role is known only after it.
+    state: state === 'Connected' && peerRole === 'Unknown' ? 'Connecting' : state,
+    peerRole,
     peerDisks: [],
   };
 }
