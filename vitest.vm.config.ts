@@ -7,7 +7,11 @@ import { LONG_STORIES } from './test/thorough.ts';
 
 export default defineConfig({
   test: {
-    include: ['test/vm/**/*.test.ts', 'test/sim/sabotage-runs.test.ts', ...LONG_STORIES.map((name) => `test/integration/${name}.test.ts`)],
+    include: [
+      'test/vm/**/*.test.ts',
+      'test/sim/sabotage-runs.test.ts',
+      ...LONG_STORIES.map((name) => `test/integration/${name}.test.ts`),
+    ],
     env: { PICKET_THOROUGH: '1' },
     reporters: ['verbose', './test/reporter.ts'],
     setupFiles: ['./test/each-file.ts'],

@@ -97,9 +97,9 @@ it('a guest is not started while another member refuses to probe for it', async 
   controller.apply(WEB, { type: 'disable' });
   await pass(5_000);
   answers['probe@2'] = [...refusals(200), RUNNING];
-  orders.length = 0;
+  const before = orders.length;
   controller.apply(WEB, { type: 'enable', target: 1 });
   await pass(120_000);
-  expect(orders).not.toContain(`start ${WEB}@1`);
+  expect(orders.slice(before)).not.toContain(`start ${WEB}@1`);
   expect(where()).toBe('web@2');
 });
