@@ -8,10 +8,11 @@ const PROGRAMS = [
   'test/agents/{ocf,systemd}.test.ts',
   'test/agents/mapped/{address,filesystem,metadata,servers}.test.ts',
   'test/cli/{check-and-keygen,manual,picket,report,test-command}.test.ts',
-  'test/config/schema.test.ts',
+  'test/config/{key-file,schema}.test.ts',
   'test/config/import/{fencing,haresources}.test.ts',
-  'test/fencing/**/{all-agents,check-agents,existing-files,fence-ipmi,ipmi,management,own-client,pdu,virsh}.test.ts',
-  'test/host/{kernel,lost-routes}.test.ts',
+  'test/fencing/**/{access,all-agents,check-agents,existing-files,fence-ipmi,ipmi}.test.ts',
+  'test/fencing/**/{management,metadata,own-client,pdu,small-bmc,virsh}.test.ts',
+  'test/host/{files,hung-storage,kernel,lost-routes}.test.ts',
   'test/monitoring/*.test.ts',
   'test/packages.test.ts',
   'test/preflight/guests/newer-images.test.ts',
@@ -21,7 +22,7 @@ const PROGRAMS = [
 /** Real daemons that need root or a Debian package. */
 const CLUSTERS = [
   'test/{integration,lab}/**/*.test.ts',
-  'test/daemon/{drbd,ledger,released-state,signals,strangers,systemd}.test.ts',
+  'test/daemon/{bundle,drbd,ledger,released-state,signals,strangers,systemd}.test.ts',
 ];
 const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
 /** Searches that take minutes of CPU time, but no real time. */

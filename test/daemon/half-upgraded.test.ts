@@ -34,10 +34,11 @@ test.each([
   for (const node of ['n1', 'n2']) {
     expect(await picket(node, 'why', 'b')).toContain('disabled');
     expect(await picket(node, 'status')).toContain('standby');
-    expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
   }
   await picket('n2', 'online', 'n1');
   await picket('n2', 'enable', 'b', 'n1');
+  for (const node of ['n1', 'n2'])
+    expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
 
   const next = `${cluster.folder}/next.xml`;
   const text = await readFile(cluster.config, 'utf8');

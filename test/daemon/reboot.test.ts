@@ -42,7 +42,7 @@ test('the node gives its services away, leaves, has its host rebooted, and is ta
   expect(await asked(cluster)).toBe('reboot\n');
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n2 /)]);
   const away = await n2.statusWhere('n1 has left', ({ nodes }) => nodes[0]?.standing === 'left');
-  expect(away.waits.map(({ what }) => what).join()).toMatch(/n1 reboots, as \S+ asked/);
+  expect(away.waits.map(({ what }) => what).join()).toMatch(/n1 reboots, as .+ asked/);
   await cluster.start('n1', { env, boot: 2 });
   const { code, stdout, stderr } = await ran;
   expect(code, stderr).toBe(0);

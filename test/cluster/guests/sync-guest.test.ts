@@ -68,7 +68,7 @@ test.each([
   async (by, unrecorded) => {
     const baselines = { get: () => Promise.reject(new Error('EIO')) };
     const { result } = await syncRunning(
-      { [guestKey('g', 'usage')]: { by, since: 1, disks: [] } },
+      { [guestKey('g', 'usage')]: { by, since: 1, disks: [], consoles: [] } },
       { baselines },
     );
     expect(result.outdated).toBe('cannot synchronize its state: EIO');

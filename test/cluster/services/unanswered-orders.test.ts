@@ -93,7 +93,7 @@ it('a guest that is stopped just after it has arrived is resumed first, so that 
 
 it('a guest is not started while another member refuses to probe for it', async () => {
   const answers: Record<string, Performed[]> = {};
-  const { controller, orders, pass, where } = await guest(answers);
+  const { controller, orders, pass } = await guest(answers);
   controller.apply(WEB, { type: 'disable' });
   await pass(5_000);
   answers['probe@2'] = [...refusals(200), RUNNING];
@@ -101,5 +101,5 @@ it('a guest is not started while another member refuses to probe for it', async 
   controller.apply(WEB, { type: 'enable', target: 1 });
   await pass(120_000);
   expect(orders.slice(before)).not.toContain(`start ${WEB}@1`);
-  expect(where()).toBe('web@2');
+  expect(controller.entry(WEB)).toMatchObject({ state: 'started', owner: 2 });
 });
