@@ -99,6 +99,7 @@ it('a guest is not started while another member refuses to probe for it', async 
   answers['probe@2'] = [...refusals(200), RUNNING];
   const before = orders.length;
   controller.apply(WEB, { type: 'enable', target: 1 });
+  controller.evaluate();
   await pass(120_000);
   expect(orders.slice(before)).not.toContain(`start ${WEB}@1`);
   expect(controller.entry(WEB)).toMatchObject({ state: 'started', owner: 2 });
