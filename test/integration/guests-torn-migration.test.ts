@@ -44,7 +44,10 @@ describe('a live migration', () => {
       expect(owner).toBe(phase === 'confirm' ? 'n2' : 'n1');
       expect(await hosts.boots('g1')).toBe(1);
       await cut.heal();
-      expect(await migrate(await hosts.control('n1'), other(owner))).toBe('SUCCESS');
+      // libvirt holds its migration job until the stalled connection has recovered.
+      const retry = async () =>
+        (await migrate(await hosts.control('n1'), other(owner))) === 'SUCCESS' || undefined;
+      await until('a migration over the healed network', retry, 90_000, undefined, 1_000);
       expect(await onlyCopy(hosts)).toBe(other(owner));
     },
   );
