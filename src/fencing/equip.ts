@@ -10,7 +10,8 @@ import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
 import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
-import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { machineClock } from './machine-clock.ts';
 
 export interface Equipment {
   readonly request: FenceRequest;
@@ -189,16 +190,5 @@ function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProg
     unreachable: context.failure?.unreachable === true,
     round: context.round,
     retryAt,
-  };
-}
-
-/** Names as xstate's `clock` option demands them: both lead to the given clock, none to the timers of Node.js. */
-export function machineClock(clock: Clock): {
-  readonly setTimeout: (fn: () => void, delay: Millis) => Cancel;
-  readonly clearTimeout: (cancel: Cancel | undefined) => void;
-} {
-  return {
-    setTimeout: (fn, delay) => clock.after(delay, fn),
-    clearTimeout: (cancel) => cancel?.(),
   };
 }

@@ -1,0 +1,13 @@
+/** The injected clock for xstate's actors. */
+import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+
+/** Names as xstate's `clock` option demands them: both lead to the given clock, none to the timers of Node.js. */
+export function machineClock(clock: Clock): {
+  readonly setTimeout: (fn: () => void, delay: Millis) => Cancel;
+  readonly clearTimeout: (cancel: Cancel | undefined) => void;
+} {
+  return {
+    setTimeout: (fn, delay) => clock.after(delay, fn),
+    clearTimeout: (cancel) => cancel?.(),
+  };
+}
