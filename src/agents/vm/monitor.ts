@@ -116,6 +116,8 @@ function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResu
   const result = judgeState(domain, name);
   const kind = operation.probe === true ? kindOf(domain) : undefined;
   if (kind === 'busy') return { ...result, status: 'unknown', migrating: true };
+  // A guest whose memory is still on the source dies with the source, although libvirt may report it as running.
+  if (kind === 'running' && domain.reason === 'post-copy') return { ...result, status: 'unknown' };
   if (kind !== 'held') return result;
   // No advice to let it go on: it may run elsewhere.
   return {

@@ -193,6 +193,14 @@ describe('the handover', () => {
   });
 
   it.each([
+    ['running (post-copy)', 'unknown'],
+    ['running (migrated)', 'running'],
+  ])('is complete only when the target has all of the memory: %s', async (state, status) => {
+    const found = await probe(play({ domstate: [state], domjobinfo: [NO_JOB] }, {}, CURRENT));
+    expect(found.status).toBe(status);
+  });
+
+  it.each([
     [RUNS, true],
     ['paused (user)', false],
   ])('is completed by the source in a half-upgraded cluster: %s', async (state, resumes) => {
