@@ -36,21 +36,24 @@ const OWN_DEVICE = {
   },
 };
 
+export const GFS2_STORAGE: string = `<service name="storage" instances="all">
+      <drbd name="r0" resource="r0" shared="yes" ${PATIENT}/>
+      <gfs2 name="images" device="${DEVICE}" mountpoint="/images"/>
+    </service>`;
+export const MAKE_GFS2: string = `mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 ${DEVICE}`;
+
 const GFS2 = {
   guest: GUEST_KINDS.qemu,
   disk: '/images/web0.raw',
   device: DEVICE,
-  services: (name: string) => `<service name="storage" instances="all">
-      <drbd name="r0" resource="r0" shared="yes" ${PATIENT}/>
-      <gfs2 name="images" device="${DEVICE}" mountpoint="/images"/>
-    </service>
+  services: (name: string) => `${GFS2_STORAGE}
     <service name="${name}" domain="prefer-n1" depend="service:storage">
       <vm name="${name}" xmlfile="/shared/${name}.xml" migrate_transport="tcp"/>
     </service>`,
   isShared: true,
   size: 128,
   async fill(lab: VmLab, image: string): Promise<void> {
-    const script = `mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 ${DEVICE} &&
+    const script = `${MAKE_GFS2} &&
       mount -t gfs2 -o lockproto=lock_nolock ${DEVICE} /mnt && cp /shared/${image} /mnt/ && umount /mnt`;
     await lab.must('n1', ['sh', '-c', script], { timeout: PATIENCE_MS });
   },
