@@ -58,6 +58,8 @@ export default defineConfig({
   test: {
     reporters: ['default', './test/reporter.ts'],
     setupFiles: ['./test/each-file.ts'],
+    // Node.js runs the sources natively, as it does on a host. Vite's module runner costs a third more CPU time.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     testTimeout: 180_000,
     hookTimeout: 180_000,
     // The default of one second is too short for a busy machine.

@@ -7,6 +7,7 @@ import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Clock, Log, Millis, Watchdogs } from '#src/host/ports.ts';
@@ -57,7 +58,7 @@ export interface DaemonParts {
   readonly agents?: AgentRegistry | undefined;
   readonly reboot: () => void;
   /** Called with each event of the daemon. */
-  readonly told: (event: ClusterEvent) => void;
+  readonly told: (event: ClusterEvent, scope: EventScope) => void;
 }
 
 const STATE = '/var/lib/picket';

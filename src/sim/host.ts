@@ -6,6 +6,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Node } from '#src/cluster/node.ts';
+import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -104,7 +105,7 @@ export interface HostDeps {
   readonly rebooting: () => void;
   /** Power went while a file was being written, and a part of it landed. */
   readonly torn: (path: string) => void;
-  readonly told: (event: ClusterEvent) => void;
+  readonly told: (event: ClusterEvent, scope: EventScope) => void;
   /** The daemon failed with an error that it should never meet. */
   readonly failed: (error: unknown) => void;
 }

@@ -4,6 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -64,7 +65,7 @@ export interface WorldOptions {
   /** The service became active on a node with its first resource, or is not any more with its last. */
   readonly activeChanged?: (service: string, node: number, is: boolean) => void;
   /** Called with each event of a daemon. */
-  readonly heard?: (node: number, event: ClusterEvent) => void;
+  readonly heard?: (node: number, event: ClusterEvent, scope: EventScope) => void;
   /** False: the safety rules are not checked, as they count on the short times of this world's own agents. */
   readonly judged?: boolean;
 }
@@ -284,10 +285,10 @@ export function createWorldFrom(
         count('tear');
         words.ledgerLost();
       },
-      told(event) {
+      told(event, scope) {
         tell(self.name, `${event.name} ${event.message}`);
         peers.told(self.id, event);
-        heard?.(self.id, event);
+        heard?.(self.id, event, scope);
       },
       failed: (error) => failures.push(error),
     }),

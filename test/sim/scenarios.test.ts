@@ -1,5 +1,5 @@
 /** The situations that Picket handles, one file each in test/scenarios: claims hold, and the log is the expected one to the letter. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS } from '#src/conditions/events/catalogue.ts';
 import { ABOUT } from '#src/conditions/events/fields.ts';
@@ -8,27 +8,13 @@ import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
 const FILES = scenarioFiles();
 
 /** Scope and fields of all events that the nodes have told, by name. */
-const told = vi.hoisted(() => {
-  // Files share their modules: a simulator that another one has loaded would not have the mock.
-  vi.resetModules();
-  return new Map<string, Set<string>>();
-});
+const told = new Map<string, Set<string>>();
 
-vi.mock('#src/cluster/base/event-log.ts', async (original) => {
-  const real = await original<typeof import('#src/cluster/base/event-log.ts')>();
-  return {
-    ...real,
-    createEventLog(deps: Parameters<typeof real.createEventLog>[0]) {
-      const log = real.createEventLog(deps);
-      log.onEvent((event, scope) => {
-        const known = told.get(event.name) ?? new Set();
-        for (const found of [`told by ${scope}`, ...fieldsOf(event)]) known.add(found);
-        told.set(event.name, known);
-      });
-      return log;
-    },
-  };
-});
+function record(_node: number, event: ClusterEvent, scope: string): void {
+  const known = told.get(event.name) ?? new Set();
+  for (const found of [`told by ${scope}`, ...fieldsOf(event)]) known.add(found);
+  told.set(event.name, known);
+}
 
 function fieldsOf(event: ClusterEvent): readonly string[] {
   return [...Object.keys(event).filter((field) => field in ABOUT), ...Object.keys(event.data ?? {})];
@@ -40,7 +26,7 @@ describe('test/scenarios', () => {
   });
 
   test.each(FILES)('%s', async (path) => {
-    const { complaints } = await playFile(path);
+    const { complaints } = await playFile(path, { heard: record });
     expect(complaints.join('\n')).toBe('');
   });
 

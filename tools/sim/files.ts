@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runScenario, type ScenarioOutcome } from '#src/sim/scenario/run.ts';
 import { parseScenario, ScenarioError, withExpected } from '#src/sim/scenario/text.ts';
+import type { WorldOptions } from '#src/sim/world.ts';
 
 const FOLDER = 'test/scenarios';
 
@@ -20,12 +21,12 @@ export interface FileOutcome extends ScenarioOutcome {
 }
 
 /** Plays a scenario file. Throws ScenarioError when it can't be read as a scenario. */
-export async function playFile(path: string): Promise<FileOutcome> {
+export async function playFile(path: string, options?: WorldOptions): Promise<FileOutcome> {
   const scenario = parseScenario(read(path), path, (name) => {
     const found = clustersOf(path).find((folder) => readdirSync(folder).includes(name));
     return found === undefined ? undefined : readFileSync(join(found, name), 'utf8');
   });
-  const outcome = await runScenario(scenario);
+  const outcome = await runScenario(scenario, options);
   const { violation, refuted, log } = outcome;
   const broken =
     violation === undefined ? [] : [`${path}: ${violation.rule} broken at ${violation.at} ms: ${violation.words}`];

@@ -6,7 +6,7 @@ import type { Simulation } from '#src/sim/action.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { Disk } from '#src/sim/disk.ts';
 import { Violation } from '#src/sim/invariants.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
+import { createWorldFrom, type WorldOptions } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { judge, type Witnessed, writeCheck } from './checks.ts';
 import { readSimulationConfig } from './config.ts';
@@ -43,8 +43,11 @@ export function runSimulation(simulation: Simulation): Promise<Outcome> {
 }
 
 /** Runs a scenario with the checks and the ending of its file. */
-export function runScenario({ config, simulation, steps, ending }: Scenario): Promise<ScenarioOutcome> {
-  return play(config, simulation, steps, ending);
+export function runScenario(
+  { config, simulation, steps, ending }: Scenario,
+  options?: WorldOptions,
+): Promise<ScenarioOutcome> {
+  return play(config, simulation, steps, ending, options);
 }
 
 async function play(
@@ -52,8 +55,9 @@ async function play(
   simulation: Simulation,
   steps: readonly Step[],
   ending: 'end' | 'mend',
+  options?: WorldOptions,
 ): Promise<ScenarioOutcome> {
-  const world = createWorldFrom(config, simulation.seed);
+  const world = createWorldFrom(config, simulation.seed, undefined, options);
   const names = namesOf(config);
   const refuted: { line: number; words: string }[] = [];
   let violation: Broken | undefined;
