@@ -1,4 +1,7 @@
 /** Errors of calls to picketd, with messages that name the place and the way out. */
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
+import type { Millis } from '#src/host/ports.ts';
 
 export type ControlErrorKind =
   /** Nobody listens at the socket. */
@@ -18,21 +21,37 @@ export class ControlError extends Error {
   readonly problem: Readonly<Record<string, unknown>> | undefined;
   /** The system's code where there is one: ENOENT, ECONNREFUSED, EACCES ... */
   readonly code: string | undefined;
+  /** The message without its remedy. */
+  readonly summary: string;
+  /** The commands that the remedy proposes. */
+  readonly steps: readonly Step[];
   constructor(
     kind: ControlErrorKind,
-    message: string,
+    message: string | { readonly summary: string; readonly remedy: Advice },
     problem?: Readonly<Record<string, unknown>>,
     code?: string,
   ) {
-    super(message);
+    const { summary, remedy } =
+      typeof message === 'string' ? { summary: message, remedy: advise`` } : message;
+    super(`${summary}${remedy.text}`);
+    this.summary = summary;
+    this.steps = remedy.steps;
     this.kind = kind;
     this.problem = problem;
     this.code = code;
   }
 }
 
+const START: Step = { command: ['systemctl', 'start', 'picket'] };
+const JOURNAL: Step = { command: ['journalctl', '-u', 'picket'] };
+
+export function timeoutError(after: Millis): ControlError {
+  const remedy = advise`. Look at: ${{ command: ['systemctl', 'status', 'picket'] }}, ${JOURNAL}`;
+  return new ControlError('timeout', { summary: `picketd did not answer within ${after / 1000} s`, remedy });
+}
+
 /** Translates what node:http or JSON.parse threw. A ControlError passes unchanged. */
-export function asControlError(error: unknown, socketPath: string): ControlError {
+export function asControlError(error: unknown, socketPath: string, daemon = 'picketd'): ControlError {
   if (error instanceof ControlError) return error;
   const code = codeOf(error);
   switch (code) {
@@ -40,8 +59,9 @@ export function asControlError(error: unknown, socketPath: string): ControlError
     case 'ECONNREFUSED':
     case 'ENOTSOCK':
     case 'ENOTDIR': {
-      const text = `picketd is not running on this host (no answer at ${socketPath}). Start it: systemctl start picket; if it ends again: journalctl -u picket`;
-      return new ControlError('no-daemon', text, undefined, code);
+      const summary = `picketd is not running on this host (no answer at ${socketPath})`;
+      const remedy = advise`. Start it: ${START}; if it ends again: ${JOURNAL}`;
+      return new ControlError('no-daemon', { summary, remedy }, undefined, code);
     }
     case 'EACCES':
     case 'EPERM': {
@@ -51,11 +71,11 @@ export function asControlError(error: unknown, socketPath: string): ControlError
     case 'ECONNRESET':
     case 'EPIPE':
     case 'ERR_STREAM_PREMATURE_CLOSE': {
-      const text = `picketd at ${socketPath} went away before it answered; a command may still go on: see picket status`;
+      const text = `${daemon} at ${socketPath} went away before it answered; a command may still go on: see picket status`;
       return new ControlError('gone', text, undefined, code);
     }
     case 'EAGAIN': {
-      const text = `picketd at ${socketPath} has too many clients; try again`;
+      const text = `${daemon} at ${socketPath} has too many clients; try again`;
       return new ControlError('timeout', text, undefined, code);
     }
     default:
@@ -69,7 +89,7 @@ export function asControlError(error: unknown, socketPath: string): ControlError
       }
       return new ControlError(
         'protocol',
-        `what answered at ${socketPath} is not picketd (${messageOf(error)})`,
+        `what answered at ${socketPath} is not ${daemon} (${messageOf(error)})`,
       );
   }
 }

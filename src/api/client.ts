@@ -6,7 +6,7 @@
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import * as v from 'valibot';
 import type { Millis } from '#src/host/ports.ts';
-import { asControlError, ControlError } from './client-error.ts';
+import { asControlError, ControlError, timeoutError } from './client-error.ts';
 import { type Calls, implement, type Operation } from './operation.ts';
 import { OPERATIONS, type Operations } from './operations.ts';
 import type { Problem } from './problem.ts';
@@ -123,14 +123,10 @@ function connect(socketPath: string, options: RequestOptions, body?: string): Pr
   return new Promise((resolve, reject) => {
     const headers = body === undefined ? {} : { 'content-type': 'application/json' };
     const sent = request({ ...options, socketPath, agent: false, headers }, resolve);
-    sent.on('timeout', () => sent.destroy(new ControlError('timeout', timeoutText(options.timeout ?? 0))));
+    sent.on('timeout', () => sent.destroy(timeoutError(options.timeout ?? 0)));
     sent.on('error', reject);
     sent.end(body);
   });
-}
-
-function timeoutText(after: Millis): string {
-  return `picketd did not answer within ${after / 1000} s. Look at: systemctl status picket, journalctl -u picket`;
 }
 
 async function readAll(response: IncomingMessage): Promise<string> {

@@ -46,11 +46,11 @@ async function ask(socketPath: string, path: string, body: object): Promise<unkn
     const { status, text } = await post(socketPath, path, JSON.stringify(body));
     const found = JSON.parse(text) as Readonly<Record<string, unknown>>;
     if (status === 200) return found;
-    throw new ControlError('refused', String(found['detail']), found);
+    throw new ControlError('refused', String(found['detail']));
   } catch (error) {
-    const { kind, message, code } = asControlError(error, socketPath);
-    if (kind === 'no-daemon' && code !== 'EINVAL') return undefined;
-    throw new ControlError(kind, message.replaceAll('picketd', 'picket-web'), undefined, code);
+    const failure = asControlError(error, socketPath, 'picket-web');
+    if (failure.kind === 'no-daemon' && failure.code !== 'EINVAL') return undefined;
+    throw failure;
   }
 }
 

@@ -38,6 +38,7 @@ export interface NodeDoctor extends HandlersOf<'doctor'> {
 const ANSWER_WITHIN: Millis = 20_000;
 /** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
 const STRAY_SCAN_MS: Millis = 5_000;
+const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
@@ -48,8 +49,8 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const came = clock.wall();
     // Taken before anything is asked: the questions themselves are no news.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
-    const [host = { silent: [] }, key, drbd, problems, strays] = await Promise.all([
-      node.lookAtHost?.(),
+    const [host, key, drbd, problems, strays] = await Promise.all([
+      node.lookAtHost?.() ?? NO_FACTS,
       keyHere(),
       node.drbd?.look(),
       problemsHere(),
@@ -58,11 +59,11 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const started = clock.wall() - (clock.now() - began);
     const isSilent = clock.wall() - came >= HOST_CHECK_MS;
     const late = `the check of the host took longer than ${HOST_CHECK_MS / 1_000} s: there may be more`;
-    const told = { ...host, silent: [...host.silent, ...(isSilent ? [late] : [])] };
+    const silentAreas = [...(host.silentAreas ?? []), 'cluster.xml' as const];
     const hasDrbd = drbd !== undefined && !('missing' in drbd);
     const facts = {
       status,
-      host: told,
+      host: isSilent ? { ...host, silent: [...host.silent, late], silentAreas } : host,
       key,
       problems,
       ...(hasDrbd && { drbd }),
@@ -81,7 +82,10 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const path = deps.config().heartbeat.auth;
     const keys = await node.rereadKeys?.();
     if (keys === undefined) return { path, problem: '', foreign: [] };
-    if ('problem' in keys) return { path, problem: keys.problem, foreign: [] };
+    if ('problem' in keys) {
+      const { problem, summary, steps } = keys;
+      return { path, problem, summary, steps, foreign: [] };
+    }
     const foreign = keysOfPeers(deps.membership(), deps.nodeName).filter(
       (peer) => rotationObjections(keys, keys, [peer]).length > 0,
     );

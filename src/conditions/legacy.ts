@@ -183,12 +183,40 @@ export function legacySubject(code: string | undefined, node: string | undefined
   return code === ('daemon.restarting' satisfies Code) ? `restarts of ${node}` : undefined;
 }
 
+const COMMAND =
+  /^(?:systemctl (?:disable|enable|unmask|start|restart|status) [\w@.:-]+|(?:chmod|chown) \w+ [\w./@-]+|install -D [\w ./-]+|picket [a-z-]+(?: [\w:./@-]+)*)(?=$|[;,)\s])/;
+
+/** The commands that the remedies of a host check start with; none unless each remedy starts with one. */
+function legacySteps(...remedies: readonly string[]): readonly Step[] {
+  const found = remedies.flatMap((text) => COMMAND.exec(text)?.[0].trim() ?? []);
+  return found.length < remedies.length ? [] : found.map((line) => ({ command: line.split(' ') }));
+}
+
+/** Classifies a problem that the host check of a released daemon reports. */
+export function legacyProblem(message: string, hint = ''): { area: Area; steps: readonly Step[] } {
+  const isStorage = /drbd|dlm|gfs2|lvm|lockspace|volume group/i.test(message);
+  return { area: isStorage ? 'storage' : 'cluster.xml', steps: legacySteps(hint) };
+}
+
+/** A released daemon appends the remedy for an unusable key file in parentheses. */
+export function legacyKeyProblem(problem: string): { summary: string; steps: readonly Step[] } {
+  const [, summary = problem, remedy = ''] = /^(.*) \(([^()]*)\)$/.exec(problem) ?? [];
+  return { summary, steps: /^ch(?:mod|own) /.test(remedy) ? legacySteps(remedy) : [] };
+}
+
+export function legacyFixSteps(fix: string): readonly Step[] {
+  return legacySteps(...fix.split('; '));
+}
+
 /** Older releases lack the fields that replace these tests. Each test applies only if its field is absent. */
 export const legacy = {
   isSilentLoss: (why: string | undefined) => why === undefined || why === 'vanished without leaving',
   isUnreachable: (error: string) => /no answer|timed out|unreachable/i.test(error),
   isSilentLink: (reason: string) => ['', 'not heard', 'never heard'].includes(reason),
   isAlone: (why: string) => why === 'no other node is here to fence it',
+  isLibvirtTimeout: (why: string) => why.includes('does not answer (within '),
+  isEnabledUnit: (message: string) => message.includes(' is enabled: '),
+  namesFault: ({ cause }: Condition, fault: string) => cause?.includes(fault) === true,
   absenceOf(problem: string) {
     if (problem.startsWith('it is no member')) return 'not-member';
     if (problem.startsWith('it did not answer: ')) return 'no-response';

@@ -13,7 +13,7 @@ import { suggestion } from './suggest.ts';
 /** Values that no two resources may share: what is shared, and the value, to where it was given first. */
 export type UniqueValues = Map<
   string,
-  { readonly label: string; readonly line: number; readonly value: string }
+  { readonly type: string; readonly label: string; readonly line: number; readonly value: string }
 >;
 
 type Values = Readonly<Record<string, string>>;
@@ -83,15 +83,14 @@ function checkUnique(
   const key = JSON.stringify([spec.uniqueAmong ?? [type, spec.name], spec.uniqueKey?.(value) ?? value]);
   const first = unique.get(key);
   if (first === undefined) {
-    unique.set(key, { label: attributes.label, line: attributes.element.at.line, value });
+    unique.set(key, { type, label: attributes.label, line: attributes.element.at.line, value });
     return;
   }
   // A name that is taken has a report of its own.
   if (spec.name === primary && first.value === value) return;
   const shown = spec.secret ? '' : ` "${value}"`;
   const message = `${spec.name}${shown} is taken by ${first.label} in line ${first.line}`;
-  const alike = first.label.startsWith(`${type} `);
-  attributes.error(spec.name, message, alike ? sharingHint(type) : undefined);
+  attributes.error(spec.name, message, first.type === type ? sharingHint(type) : undefined);
 }
 
 /**

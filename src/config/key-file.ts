@@ -2,6 +2,8 @@
  * The cluster's keys. Whoever reads this file may command every node to be switched off, so a file that others can
  * read is refused like one that is missing. No message ever holds a part of a key.
  */
+import { advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { type Files, HostError, type Random } from '#src/host/ports.ts';
 
 export interface Key {
@@ -12,9 +14,16 @@ export interface Key {
 
 export type KeyResult =
   /** The first key seals what is sent; all are accepted. */
-  | { readonly ok: true; readonly keys: readonly Key[] }
-  /** The problem and the way out, in one line for an administrator. */
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly keys: readonly Key[] } | ({ readonly ok: false } & KeyProblem);
+
+export interface KeyProblem {
+  /** The problem and its remedy, in one line. */
+  readonly problem: string;
+  /** The problem without its remedy. */
+  readonly summary: string;
+  /** Empty if the file must be replaced. */
+  readonly steps: readonly Step[];
+}
 
 /** Fewest characters of a key: 16 bytes in hex. */
 const SHORTEST = 32;
@@ -31,14 +40,15 @@ export async function loadKey(files: Files, path: string, uid: number): Promise<
     if (stat === undefined) return refuse(`key file ${path} is missing`, makeOne(path));
     if (stat.kind !== 'file') return refuse(`key file ${path} is not a file`, makeOne(path));
     if (stat.uid !== 0 && stat.uid !== uid) {
-      return refuse(
-        `key file ${path} belongs to user ${stat.uid}, who could change it`,
-        `chown root ${path}`,
-      );
+      return refuse(`key file ${path} belongs to user ${stat.uid}, who could change it`, {
+        command: ['chown', 'root', path],
+      });
     }
     if ((stat.mode & 0o077) !== 0) {
       const mode = (stat.mode & 0o777).toString(8).padStart(4, '0');
-      return refuse(`key file ${path} can be used by group or others (mode ${mode})`, `chmod 600 ${path}`);
+      return refuse(`key file ${path} can be used by group or others (mode ${mode})`, {
+        command: ['chmod', '600', path],
+      });
     }
     if (stat.size > SIZE_LIMIT)
       return refuse(`key file ${path} has ${stat.size} bytes, more than ${SIZE_LIMIT}`, makeOne(path));
@@ -46,8 +56,9 @@ export async function loadKey(files: Files, path: string, uid: number): Promise<
     if (data === undefined) return refuse(`key file ${path} is missing`, makeOne(path));
     return parseKeys(new TextDecoder().decode(data), path);
   } catch (error) {
-    if (error instanceof HostError) return refuse(`key file ${path} can't be read`, error.message);
-    throw error;
+    if (!(error instanceof HostError)) throw error;
+    const problem = `key file ${path} can't be read (${error.message})`;
+    return { ok: false, problem, summary: problem, steps: [] };
   }
 }
 
@@ -111,6 +122,7 @@ function makeOne(path: string): string {
   return `make one with: picket keygen ${path}, and copy it to every node`;
 }
 
-function refuse(problem: string, wayOut: string): KeyResult {
-  return { ok: false, problem: `${problem} (${wayOut})` };
+function refuse(summary: string, remedy: string | Step): KeyResult {
+  const { text: problem, steps } = advise`${summary} (${remedy})`;
+  return { ok: false, problem, summary, steps };
 }

@@ -2,6 +2,8 @@
  * cluster.xml as the rest of Picket sees it: checked, with defaults filled in, references resolved, units applied.
  * Plain data, the same on every node that read the same file.
  */
+import type { Step } from '#src/conditions/step.ts';
+import type { Area } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface ClusterConfig {
@@ -254,4 +256,10 @@ export interface ConfigProblem {
   readonly hint: string | undefined;
   /** Set on an error of form, which the schema finds too. */
   readonly structural?: true;
+  /** Set by every host check, except in released versions. */
+  readonly area?: Area;
+  /** Identifies the few problems that another check also covers. */
+  readonly code?: 'unit-enabled' | 'libvirt-guests-enabled';
+  /** Commands to run on the host, if they are all that the hint proposes. */
+  readonly steps?: readonly Step[];
 }

@@ -9,11 +9,13 @@ export interface Place {
   readonly path: string;
 }
 
+type Details = Pick<ConfigProblem, 'area' | 'code' | 'steps'>;
+
 export interface Problems {
-  error(place: Place, message: string, hint?: string): void;
+  error(place: Place, message: string, hint?: string, details?: Details): void;
   /** An error of form: the schema refuses the file for it too. */
   structural(place: Place, message: string, hint?: string): void;
-  warning(place: Place, message: string, hint?: string): void;
+  warning(place: Place, message: string, hint?: string, details?: Details): void;
   readonly list: readonly ConfigProblem[];
 }
 
@@ -21,9 +23,9 @@ export function createProblems(file: string): Problems {
   const list: ConfigProblem[] = [];
   const adder =
     (severity: ConfigProblem['severity'], structural = false) =>
-    (place: Place, message: string, hint?: string): void => {
+    (place: Place, message: string, hint?: string, details?: Details): void => {
       const { line, column } = place.at;
-      const problem = { severity, file, line, column, path: place.path, message, hint };
+      const problem = { severity, file, line, column, path: place.path, message, hint, ...details };
       list.push(structural ? { ...problem, structural: true } : problem);
     };
   return { error: adder('error'), structural: adder('error', true), warning: adder('warning'), list };
@@ -53,8 +55,7 @@ export function firstProblems(problems: readonly ConfigProblem[]): readonly Conf
   const shown = problems.filter((problem) => kept.has(problem));
   const last = shown.at(-1);
   if (last === undefined) return shown;
-  return [
-    ...shown,
-    { ...last, message: `and ${left} more of such problems: mend these first`, hint: undefined },
-  ];
+  const { code: _code, steps: _steps, ...place } = last;
+  const message = `and ${left} more of such problems: mend these first`;
+  return [...shown, { ...place, message, hint: undefined }];
 }

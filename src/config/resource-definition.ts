@@ -10,7 +10,7 @@ import { NAMED_BY, TYPES_WITHOUT_AGENT } from './known-types.ts';
 import { type Meta, mergeMeta, readMeta } from './meta-attributes.ts';
 import type { ActionOverride } from './model.ts';
 import type { Problems } from './problems.ts';
-import { suggestion } from './suggest.ts';
+import { didYouMean, suggestion } from './suggest.ts';
 
 export interface ResourceDefinition {
   readonly type: string;
@@ -46,9 +46,7 @@ export function typeOf(
   const agent = agents.find(element.name);
   if (agent !== undefined || Object.hasOwn(TYPES_WITHOUT_AGENT, element.name))
     return { type: agent?.type ?? element.name, agent };
-  const own = suggestion(element.name, agents.types);
-  const near = suggestion(element.name, resourceNames(agents));
-  const hint = near?.startsWith('did') === true ? near : own;
+  const hint = didYouMean(element.name, resourceNames(agents)) ?? suggestion(element.name, agents.types);
   problems.structural(element, `unknown type of resource <${element.name}>`, hint);
   return undefined;
 }

@@ -3,7 +3,9 @@
  * own, and fence agents that do not understand the file. Starts and changes nothing. `picket check` and the daemons of
  * other nodes both ask this way.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
+import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/problems.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
@@ -42,11 +44,17 @@ export async function checkHost(
   const { redactKnown } = createRedactor(questions.secrets);
   // Sorted and cut first: each text is searched for secrets.
   return firstProblems(sortProblems(problems.list)).map((problem) => ({
-    ...problem,
+    ...withArea(problem),
     path: redactKnown(problem.path),
     message: redactKnown(problem.message),
     hint: problem.hint === undefined ? undefined : redactKnown(problem.hint),
+    ...(problem.steps && { steps: mapTexts(problem.steps, redactKnown) }),
   }));
+}
+
+/** A problem without an area would be classified by its text, as if it came from a released daemon. */
+export function withArea(problem: ConfigProblem): ConfigProblem {
+  return { area: 'cluster.xml', ...problem };
 }
 
 /** Checks the fence agents. Contacts no device. */
@@ -87,7 +95,14 @@ async function askAboutAddresses(
   }
 }
 
-async function look({ wanted }: HostQuestions, { ports }: HostCheckDeps, problems: Problems): Promise<void> {
-  for (const { wanted: one, severity = 'warning', message, hint } of await lookForThings(ports, wanted))
-    problems[severity](one.place, `${one.by}: ${message}`, hint);
+/** Kinds of requirements and types of resources that belong to the storage area. */
+const STORAGE = ['drbd', 'lockspace', 'group', 'gfs2', 'lvm'];
+
+async function look(questions: HostQuestions, { ports }: HostCheckDeps, problems: Problems): Promise<void> {
+  for (const finding of await lookForThings(ports, questions.wanted)) {
+    const { wanted, severity = 'warning', message, hint, ...details } = finding;
+    const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
+    const area = isStorage ? 'storage' : 'cluster.xml';
+    problems[severity](wanted.place, `${wanted.by}: ${message}`, hint, { ...details, area });
+  }
 }

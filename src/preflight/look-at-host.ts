@@ -3,7 +3,7 @@ import type { Area } from '#src/conditions/types.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
 import type { ClockFacts, DiskFacts, HostFacts, UnitFacts } from './host-facts.ts';
-import { isActive, unitStates } from './unit-states.ts';
+import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
 
 export interface LookPorts extends AskPorts {
   readonly clock: Pick<Clock, 'wall'>;
@@ -53,7 +53,7 @@ type Ask = (who: string, file: string, ...args: readonly string[]) => Promise<st
 
 async function unitHere({ clock, files }: LookPorts, ask: Ask): Promise<UnitFacts | undefined> {
   const properties = 'LoadState,ActiveState,UnitFileState,NRestarts,StateChangeTimestampMonotonic';
-  const told = valuesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
+  const told = propertiesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
   if (told['LoadState'] !== 'loaded') return undefined;
   const uptime = await files.read('/proc/uptime').catch(() => undefined);
   const upFor: Millis = Number.parseFloat(new TextDecoder().decode(uptime)) * 1_000;
@@ -61,14 +61,14 @@ async function unitHere({ clock, files }: LookPorts, ask: Ask): Promise<UnitFact
   const since = Math.round(clock.wall() - upFor + changed);
   return {
     state: told['ActiveState'] ?? '',
-    atBoot: /^enabled/.test(told['UnitFileState'] ?? ''),
+    atBoot: isEnabled(told),
     restarts: Number(told['NRestarts'] ?? 0) || 0,
     since: changed > 0 && Number.isFinite(since) ? since : null,
   };
 }
 
 async function clockHere(ports: LookPorts, ask: Ask): Promise<ClockFacts | undefined> {
-  const told = valuesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
+  const told = propertiesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
   if (told['NTPSynchronized'] === undefined) return undefined;
   const states = await unitStates(
     ports,
@@ -98,11 +98,4 @@ async function diskHere(path: string, ask: Ask): Promise<DiskFacts | undefined> 
   );
   const readOnly = options.split(',').includes('ro');
   return { path, mount: at, readOnly, free: Number(free), size: Number(size) };
-}
-
-function valuesOf(text: string | undefined): Readonly<Record<string, string | undefined>> {
-  const lines = (text ?? '').split('\n').filter((line) => line.includes('='));
-  return Object.fromEntries(
-    lines.map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1).trim()]),
-  );
 }

@@ -2,6 +2,7 @@
  * Looks at paths by a shell that has a process for each folder: a dead NFS server holds up whoever looks at its files,
  * and a few looks would hold up all reading and writing of the daemon itself.
  */
+import { nearest } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askForParts } from './ask-host.ts';
 
 export interface Sight {
@@ -96,4 +97,10 @@ export async function listFolders(
     ),
   );
   return new Map(listed.map(([folder, names]) => [folder, names.filter((name) => name !== '')]));
+}
+
+/** Suggests the nearest name, at most 100 times: the search shares a thread with the daemon's heartbeats. */
+export function createGuess(): (word: string, names: readonly string[]) => string | undefined {
+  let left = 100;
+  return (word, names) => (left-- > 0 ? nearest(word, names) : undefined);
 }

@@ -5,10 +5,9 @@ import { suggestion } from '#src/config/suggest.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
 import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
-import { createGuess } from './guesses.ts';
 import { lockFindings, readGroups } from './lockspaces/group-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
-import { listFolders, lookAtPaths, type Sight } from './paths-here.ts';
+import { createGuess, listFolders, lookAtPaths, type Sight } from './paths-here.ts';
 import { unitFindings } from './units-here.ts';
 import type { Finding, Wanted } from './wanted.ts';
 
@@ -29,13 +28,7 @@ export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]):
     orUnchecked(ports, wanted, 'lockspace', lockspaceFindings),
     idleOnXen(ports, wanted),
   ]);
-  const once = new Map(
-    found
-      .flat()
-      .map((finding) => [keyOf(finding), finding])
-      .toReversed() as [string, Finding][],
-  );
-  return found.flat().filter((finding) => once.get(keyOf(finding)) === finding);
+  return [...Map.groupBy(found.flat(), keyOf).values()].flatMap(([first]) => first ?? []);
 }
 
 /** The findings about storage, and a warning where a program gave no answer: "no problems" would be taken for a promise. */
@@ -183,7 +176,7 @@ function missing(
     case 'device':
       return lacks(
         `device ${path}`,
-        guess ?? (wanted.by === '<watchdog>' ? NO_WATCHDOG : 'lsblk shows the disks that it has'),
+        guess ?? (wanted.service === undefined ? NO_WATCHDOG : 'lsblk shows the disks that it has'),
       );
     case 'program':
       return lacks(
@@ -195,12 +188,12 @@ function missing(
   }
 }
 
-function wayOut({ service, by }: Wanted, path: string): string {
+function wayOut({ service, place }: Wanted, path: string): string {
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
     return `systemd starts most programs of today: <systemd name="${script}"/>, also in place of a script ref="${script}"`;
   if (service === undefined)
-    return `${by === '<notify>' ? 'every node needs it: put' : 'put'} it there, or correct the path`;
+    return `${place.path.includes('/notify') ? 'every node needs it: put' : 'put'} it there, or correct the path`;
   return `put it there, or keep ${service} off this host by a restricted failoverdomain`;
 }
 

@@ -1,4 +1,6 @@
 /** Asks systemd of this host about units. */
+import { advise } from '#src/conditions/advise.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 
 export type UnitProperties = Readonly<Record<string, string>>;
@@ -25,7 +27,14 @@ export function isEnabled(state: UnitProperties | undefined): boolean {
   return /^enabled/.test(state?.['UnitFileState'] ?? '');
 }
 
-function propertiesOf(paragraph: string): UnitProperties {
+/** A remedy that consists of one systemctl command. The note only follows the command in the hint. */
+export function systemctl(args: readonly string[], note = ''): { hint: string; steps: readonly Step[] } {
+  const { text: hint, steps } = advise`${{ command: ['systemctl', ...args] }}${note}`;
+  return { hint, steps };
+}
+
+/** Parses `name=value` lines. */
+export function propertiesOf(paragraph = ''): UnitProperties {
   return Object.fromEntries(
     paragraph.split('\n').map((line) => [line.replace(/=.*/, ''), line.slice(line.indexOf('=') + 1).trim()]),
   );

@@ -1,9 +1,8 @@
 /** Whether systemd of this host knows the wanted units, and leaves them to Picket. */
 import type { AskPorts } from './ask-host.ts';
-import { createGuess } from './guesses.ts';
-import { listFolders } from './paths-here.ts';
-import { type UnitProperties, unitStates } from './unit-states.ts';
-import type { Finding, Wanted } from './wanted.ts';
+import { createGuess, listFolders } from './paths-here.ts';
+import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
+import type { Complaint, Finding, Wanted } from './wanted.ts';
 
 type UnitWanted = Extract<Wanted, { kind: 'unit' }>;
 
@@ -24,46 +23,41 @@ export async function unitFindings(ports: AskPorts, all: readonly Wanted[]): Pro
   const isMissing = [...stateOf.values()].some(({ LoadState }) => LoadState === 'not-found');
   const known = isMissing ? await knownUnits(ports) : [];
   const guess = createGuess();
-  return wanted.flatMap((one) => judge(one, stateOf.get(one.name) ?? {}, (name) => guess(name, known)));
+  return wanted.flatMap((one) => {
+    const found = judge(one.name, stateOf.get(one.name) ?? {}, () => guess(one.name, known));
+    return found === undefined ? [] : [{ wanted: one, ...found }];
+  });
 }
 
 function judge(
-  wanted: UnitWanted,
+  name: string,
   { LoadState, UnitFileState }: UnitProperties,
-  guess: (name: string) => string | undefined,
-): readonly Finding[] {
-  const { name } = wanted;
+  guess: () => string | undefined,
+): Complaint | undefined {
   if (LoadState === 'not-found') {
-    const near = guess(name);
+    const near = guess();
     const hint =
       near === undefined ? 'systemctl list-unit-files shows what it knows' : `did you mean "${near}"?`;
-    return [{ wanted, message: `systemd of this host knows no ${name}`, hint }];
+    return { message: `systemd of this host knows no ${name}`, hint };
   }
   if (LoadState === 'masked')
-    return [
-      {
-        wanted,
-        message: `${name} is masked on this host: it can't be started`,
-        hint: `systemctl unmask ${name}`,
-      },
-    ];
+    return { message: `${name} is masked on this host: it can't be started`, ...systemctl(['unmask', name]) };
   if (LoadState === 'bad-setting' || LoadState === 'error')
-    return [
-      {
-        wanted,
-        message: `systemd of this host can't read ${name}`,
-        hint: `systemctl status ${name} tells why`,
-      },
-    ];
-  if (UnitFileState === 'enabled')
-    return [
-      {
-        wanted,
-        message: `${name} is enabled: systemd starts it at each boot of this host, wherever the service runs`,
-        hint: `systemctl disable ${name}`,
-      },
-    ];
-  return [];
+    return {
+      message: `systemd of this host can't read ${name}`,
+      ...systemctl(['status', name], ' tells why'),
+    };
+  if (UnitFileState !== 'enabled') return undefined;
+  const message = `${name} is enabled: systemd starts it at each boot of this host, wherever the service runs`;
+  return { code: 'unit-enabled', message, ...systemctl(['disable', name]) };
+}
+
+/** Reports an enabled unit that starts guests at boot. */
+export function guestStarter(unit: string): Complaint {
+  return {
+    message: `${unit} is enabled: it starts and stops guests at boot and shutdown, which is for Picket to do`,
+    ...systemctl(['disable', unit], ', without --now: that would stop the guests'),
+  };
 }
 
 /** Names of units with a file: systemctl needs seconds to list them on a busy host. */

@@ -1,4 +1,5 @@
-/** Things that a cluster.xml names and a host must have: programs, units, devices ... Data only. */
+/** Things that a cluster.xml names and a host must have: programs, units, devices and so on. */
+import type { ConfigProblem } from '#src/config/model.ts';
 import type { Place } from '#src/config/problems.ts';
 import type { DrbdUse } from './drbd/use.ts';
 import type { LockspaceUse } from './lockspaces/use.ts';
@@ -36,10 +37,19 @@ export type Thing =
   /** A guest of libvirt. Nodes hand on definitions, so it need not be known here. */
   | { readonly kind: 'guest'; readonly name: string };
 
-export interface Finding {
-  readonly wanted: Wanted;
-  /** Absent for a warning: what a host lacks can be put there before the service comes. */
-  readonly severity?: 'error';
+/** A problem of the host. The severity defaults to `warning`, because the host can be fixed before the service starts. */
+export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;
-  readonly hint?: string | undefined;
+}
+
+export interface Finding extends Complaint {
+  readonly wanted: Wanted;
+}
+
+export function error(message: string, hint: string): Complaint {
+  return { severity: 'error', message, hint };
+}
+
+export function warning(message: string, hint: string): Complaint {
+  return { severity: 'warning', message, hint };
 }

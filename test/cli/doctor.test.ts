@@ -190,6 +190,21 @@ describe('a node', () => {
     ]);
   });
 
+  test('is judged by the fields of its findings, whatever their wording', () => {
+    const place = { severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/' } as const;
+    const steps = [{ command: ['repair'] }];
+    const problems = [
+      { ...place, area: 'storage', message: 'A', hint: 'B', steps },
+      { ...place, area: 'cluster.xml', message: 'DRBD', hint: 'systemctl start x' },
+    ] as const;
+    const key = { path: '/key', problem: 'C (chmod 600 /key)', summary: 'D', steps, foreign: [] };
+    expect(nodeFindings({ nodes: [second({ key, problems })], guests: 0 }, NOW)).toMatchObject([
+      { area: 'key file', text: 'D', steps: [{ command: ['repair'], on: 'node2' }] },
+      { area: 'storage', text: 'A', steps: [{ command: ['repair'], on: 'node2' }] },
+      { area: 'cluster.xml', text: 'DRBD (systemctl start x)', steps: [picket('check', '--all-nodes')] },
+    ]);
+  });
+
   test('what all hosts lack is told once', () => {
     const problem = {
       ...({ severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/cluster/rm' } as const),

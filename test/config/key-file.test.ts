@@ -68,7 +68,7 @@ describe('a good key file', () => {
 describe('a bad key file', () => {
   it('that is missing: says how to make one', async () => {
     const result = await loadKey(files, path, self);
-    expect(result).toEqual({
+    expect(result).toMatchObject({
       ok: false,
       problem: `key file ${path} is missing (make one with: picket keygen ${path}, and copy it to every node)`,
     });
@@ -87,8 +87,9 @@ describe('a bad key file', () => {
   it.runIf(self === 0)('that belongs to someone else', async () => {
     await write(HEX);
     await chown(path, 12_345, 0);
-    expect(await loadKey(files, path, 0)).toEqual({
+    expect(await loadKey(files, path, 0)).toMatchObject({
       ok: false,
+      steps: [{ command: ['chown', 'root', path] }],
       problem: `key file ${path} belongs to user 12345, who could change it (chown root ${path})`,
     });
     expect(await loadKey(files, path, 12_345)).toMatchObject({ ok: true });

@@ -1,5 +1,7 @@
 /** Operator commands and their results. The `...Fields` constants are request fields of the table in operations.ts. */
+
 import * as v from 'valibot';
+import { AREAS } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { ResultCode } from './result-code.ts';
@@ -181,6 +183,9 @@ export const configProblem = schemaOf<ConfigProblem>()(
     message: text(),
     hint: optional(text('The allowed values, or the remedy')),
     structural: optional(onlyTrue('The XML schema also detects this error')),
+    area: optional(oneOf(AREAS, 'Set by host checks')),
+    code: optional(oneOf(['unit-enabled', 'libvirt-guests-enabled'])),
+    steps: optional(steps),
   }),
 );
 

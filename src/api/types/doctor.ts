@@ -20,7 +20,7 @@ import {
   time,
   union,
 } from './schema.ts';
-import { absence, StatusDocument } from './status.ts';
+import { absence, StatusDocument, steps } from './status.ts';
 
 const hostFacts = schemaOf<HostFacts>()(
   object({
@@ -66,6 +66,8 @@ export type KeyFacts = Infer<typeof KeyFacts>;
 export const KeyFacts = object({
   path: text(),
   problem: text('Why the key file is unusable; empty if it is usable'),
+  summary: optional(text('The problem without its remedy')),
+  steps: optional(steps),
   foreign: list(text(), 'Nodes that a daemon started with this file could not authenticate'),
 });
 

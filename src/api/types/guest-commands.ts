@@ -1,4 +1,5 @@
 /** Operator commands for guests, and their results. */
+
 import * as v from 'valibot';
 import type { Finding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
 import { ResultCode } from './result-code.ts';
@@ -25,6 +26,7 @@ const finding = schemaOf<Finding>()(
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
     text: text(),
     fix: text(),
+    steps: optional(steps),
   }),
 );
 

@@ -4,7 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { loadKey } from '#src/config/key-file.ts';
+import { type KeyProblem, loadKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems, sortProblems } from '#src/config/problems.ts';
@@ -31,7 +31,7 @@ export interface CheckedFile {
   readonly config: ClusterConfig | undefined;
   readonly problems: readonly ConfigProblem[];
   /** Why the key file can't be used; looked at only where no file was named. */
-  readonly key: string | undefined;
+  readonly key: KeyProblem | undefined;
   /** The node of the file that this host is. */
   readonly node: string | undefined;
 }
@@ -65,14 +65,14 @@ export async function checkCommand(
     client === undefined || read === undefined ? [] : (await client.config.check(text, path)).nodes;
   if (json === true) {
     const nodes = await askOthers();
-    const found = { ok: ok && !nodes.some(hasErrors), file: path, problems, key: key ?? null };
+    const found = { ok: ok && !nodes.some(hasErrors), file: path, problems, key: key?.problem ?? null };
     print(JSON.stringify({ ...found, node: node ?? null, ...(client && { nodes }) }));
     return found.ok ? 0 : 1;
   }
   for (const line of formatProblems(problems)) printError(oneLine(line));
   const noPing = file === undefined && config !== undefined && !(await canPing(files, config));
   if (noPing) printError('warning: the program ping is not installed here: ping targets have no say');
-  if (key !== undefined) printError(`error: ${key}`);
+  if (key !== undefined) printError(`error: ${key.problem}`);
   const keyCount = key === undefined ? '' : ', and the key is not usable';
   const size =
     config === undefined ? '' : ` (nodes: ${config.nodes.length}, services: ${config.services.length})`;
@@ -125,12 +125,13 @@ async function find(
   }
   const [first = '', ...others] = paths;
   if (others.length === 0) throw new CliError(`there is no file ${first}`);
-  throw new CliError(`there is neither ${paths.join(' nor ')}; name the file: picket check FILE`);
+  const summary = `there is neither ${paths.join(' nor ')}`;
+  throw new CliError(`${summary}; name the file: picket check FILE`, 1, summary);
 }
 
-async function keyProblem(files: Files, path: string): Promise<string | undefined> {
+async function keyProblem(files: Files, path: string): Promise<KeyProblem | undefined> {
   const result = await loadKey(files, path, process.getuid?.() ?? 0);
-  return result.ok ? undefined : result.problem;
+  return result.ok ? undefined : result;
 }
 
 /**

@@ -28,10 +28,8 @@ export async function fencesCommand(
 function lines(fence: FenceStatus, status: StatusDocument): readonly string[] {
   const rows: readonly (readonly Cell[])[] = [
     ['began:', `${stamp(fence.began)}${ending(fence, status)}`],
-    [
-      'by:',
-      `${fence.by}${fence.asked === true && fence.why?.startsWith('an operator asked') !== true ? ', as an operator asked' : ''}`,
-    ],
+    // The reason of a requested fence already names the operator, but old records have no reason.
+    ['by:', `${fence.by}${fence.asked === true && !fence.why ? ', as an operator asked' : ''}`],
     ['because:', fence.why ?? ''],
     ['with:', [fence.method, fence.device ?? ''].filter((part) => part !== '').join('/')],
     ['agents:', fence.agentMs === undefined || fence.agentMs === null ? '' : took(fence.agentMs)],

@@ -7,8 +7,11 @@ import { printError } from './terminal.ts';
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: number;
-  constructor(message: string, exitCode = 1) {
+  /** The message without its remedy. */
+  readonly summary: string;
+  constructor(message: string, exitCode = 1, summary = message) {
     super(message);
+    this.summary = summary;
     this.exitCode = exitCode;
   }
 }

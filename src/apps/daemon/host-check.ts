@@ -7,7 +7,7 @@ import { startOrder } from '#src/config/order.ts';
 import { createProblems } from '#src/config/problems.ts';
 import { exposure } from '#src/config/secrets/secrets.ts';
 import type { Host } from '#src/host/ports.ts';
-import { checkHost } from '#src/preflight/check-host.ts';
+import { checkHost, withArea } from '#src/preflight/check-host.ts';
 import { readForHost } from './config-reader.ts';
 
 export interface HostCheckOptions {
@@ -28,12 +28,12 @@ export function createHostCheck(
     const exposed = exposure(path, found?.mode ?? 0);
     const problems = createProblems(path);
     if (exposed !== undefined) problems.warning({ at: { line: 1, column: 1 }, path: '/' }, exposed);
-    return problems.list;
+    return problems.list.map(withArea);
   }
 
   return async ({ text, name, only }, before) => {
     const questions = await readForHost({ text, name, node });
-    if (!('wanted' in questions)) return questions.problems;
+    if (!('wanted' in questions)) return questions.problems.map(withArea);
     if (only !== undefined) {
       const news = only === 'new' ? newResources(questions.services, before) : undefined;
       const isMeant = (id: string): boolean => news?.has(id) ?? id.startsWith(`${only}:`);

@@ -1,5 +1,5 @@
 /** Reads the key file, and finds out which node of cluster.xml this host is. */
-import { loadKey } from '#src/config/key-file.ts';
+import { type KeyProblem, loadKey } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { findNode, nodeOfHost } from '#src/config/node-names.ts';
 import type { Files } from '#src/host/ports.ts';
@@ -23,12 +23,9 @@ export async function readKeys(files: Files, config: ClusterConfig, uid: number)
 }
 
 /** The same for a running daemon, with the problem as one line. */
-export async function rereadKeys(
-  files: Files,
-  config: ClusterConfig,
-): Promise<ClusterKeys | { readonly problem: string }> {
+export async function rereadKeys(files: Files, config: ClusterConfig): Promise<ClusterKeys | KeyProblem> {
   const result = await loadKey(files, config.heartbeat.auth, process.getuid?.() ?? 0);
-  return result.ok ? deriveKeys(config.name, result.keys) : { problem: result.problem };
+  return result.ok ? deriveKeys(config.name, result.keys) : result;
 }
 
 /** Finds this host's node by the given name, else by the host's, with or without its domain. Throws SettingsError. */

@@ -1,9 +1,8 @@
 /** The browsers that are open: each gets the whole picture when it comes, and again whenever something has changed. */
 import type { ServerResponse } from 'node:http';
-import type { ControlError } from '#src/api/client-error.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
-import type { EventView, Live, Words } from '#src/views/web/model.ts';
+import type { EventView, Live } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { wordsOf } from '#src/views/web/words.ts';
 import type { Desk } from './orders/desk.ts';
@@ -63,7 +62,7 @@ export function createAudience(watcher: Watcher, desk: Desk, clock: Clock): Audi
 function message(seen: Seen, desk: Desk): string {
   const { status, events, error } = seen;
   const live: Live = {
-    problem: error === undefined ? null : problemOf(error),
+    problem: error === undefined ? null : wordsOf(error.message, error.steps),
     view: status === undefined ? null : pageView(status, events),
     orders: desk.view(events),
     events: events
@@ -84,17 +83,4 @@ export function storyOf({ events }: Seen, failover: string): readonly EventView[
   return own.map(({ sequence, at, name, message: text }) => {
     return { sequence, time: `+${((at - begin) / 1_000).toFixed(3)} s`, name, message: text };
   });
-}
-
-/** The error's own words, with the commands in them apart. */
-function problemOf({ message: text }: ControlError): Words {
-  const named = [
-    ['systemctl', 'start', 'picket'],
-    ['journalctl', '-u', 'picket'],
-    ['systemctl', 'status', 'picket'],
-  ];
-  return wordsOf(
-    text,
-    named.filter((command) => text.includes(command.join(' '))).map((command) => ({ command })),
-  );
 }

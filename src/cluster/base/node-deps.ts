@@ -1,6 +1,8 @@
 /** Everything that a node is created with. */
+
 import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
+import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
@@ -82,5 +84,5 @@ export interface NodeDeps {
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */
   readonly guardUnits?: (units: ManagedUnits) => void;
   /** Reads the key file again; absent where the keys never change. */
-  readonly rereadKeys?: () => Promise<ClusterKeys | { readonly problem: string }>;
+  readonly rereadKeys?: () => Promise<ClusterKeys | KeyProblem>;
 }

@@ -82,7 +82,12 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   if (run === undefined) return condition('fence.running', facts);
   const { lastError: cause, attempts, retryAt, state, helper } = run;
   if (helper !== undefined)
-    return condition('fence.delegated', { ...facts, cause, helper: nameOf(config, helper) });
+    return condition('fence.delegated', {
+      ...facts,
+      device: run.device,
+      cause,
+      helper: nameOf(config, helper),
+    });
   if (attempts === 0)
     return state === 'waiting'
       ? condition('fence.delayed', { ...facts, cause, until: retryAt })

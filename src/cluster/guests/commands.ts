@@ -23,11 +23,10 @@ import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { asFindings } from '#src/preflight/guests/as-findings.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
 import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/preflight/guests/guest-types.ts';
 import { guestsHere } from '#src/preflight/guests/guests-here.ts';
-import { checkHost } from '#src/preflight/guests/host-check.ts';
+import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { definedBy, judge, type NodeFits } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
@@ -76,7 +75,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return found;
     const { text } = deps.configManager().localConfig.current;
     const problems = await deps.node.checkHost?.({ text, name: 'cluster.xml', only: 'drbd' }, services);
-    return [...found, ...asFindings(problems ?? [], found)];
+    return [...found, ...asFindings(problems ?? [])];
   }
 
   function withPostcopy(): readonly string[] {

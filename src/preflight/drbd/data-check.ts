@@ -1,6 +1,6 @@
 /** Settings of DRBD that let data go apart, throw it away, or let somebody else than Picket choose the Primary. Pure. */
-import { type Complaint, error, setOption, warning } from './complaint.ts';
-import { type DrbdDefinition, valuesOf } from './definitions.ts';
+import { type Complaint, error, warning } from '../wanted.ts';
+import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 
 type Option = `${string}/${string}`;

@@ -137,3 +137,15 @@ export function valuesOf(
 ): readonly string[] {
   return [...new Set(connections.map((options) => options.get(option) ?? fallback))];
 }
+
+/** A hint to set the option for all resources, or to change it where this resource overrides it. */
+export function setOption(
+  { own, file }: Pick<DrbdDefinition, 'own' | 'file'>,
+  option: string,
+  line: string,
+): string {
+  const place = own.has(option)
+    ? `change it in ${file}`
+    : 'put into "common" of /etc/drbd.d/global_common.conf';
+  return `${place}: ${line} and run drbdadm adjust all`;
+}

@@ -5,16 +5,14 @@
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askAsRoot, tellAsRoot } from '../ask-host.ts';
 import { firstProgram } from '../command-line.ts';
-import { isFound } from '../foreign-pattern.ts';
 import { lookAtPaths } from '../paths-here.ts';
 import { isActive, unitStates } from '../unit-states.ts';
-import type { Finding, Wanted } from '../wanted.ts';
-import { type Complaint, error, warning } from './complaint.ts';
+import { type Complaint, error, type Finding, type Wanted, warning } from '../wanted.ts';
 import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
 import { HANDLERS } from './fencing-check.ts';
+import { nodesMeant } from './hosts-check.ts';
 import { lvmComplaints } from './lvm-check.ts';
-import { LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
-import { nodesMeant } from './nodes-meant.ts';
+import { isFound, LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
 import { type ResourceComplaint, resourceComplaints, type UsedDefinition } from './resources-check.ts';
 import { MULTIPATH, unitComplaints, unitsBeside } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
@@ -68,12 +66,7 @@ async function keptFindings(
     [
       ...ofResources.flatMap(({ resource, complaint }) => (resource === one.name ? complaint : [])),
       ...(index === 0 ? [...complaints, ...ofHost.flat()] : []),
-    ].map(({ severity, message, hint }) => ({
-      wanted: one,
-      ...(severity === 'error' && { severity }),
-      message,
-      hint,
-    })),
+    ].map((complaint) => ({ wanted: one, ...complaint })),
   );
 }
 

@@ -1,8 +1,9 @@
 /** Whether DRBD has a resource's copies on the very nodes that may run its service, and calls them alike. Pure. */
-import { type Complaint, error, warning } from './complaint.ts';
+import { listed } from '#src/conditions/words.ts';
+import { nodesOfHost } from '#src/config/node-names.ts';
+import { type Complaint, error, warning } from '../wanted.ts';
 import type { DrbdDefinition, DrbdHost } from './definitions.ts';
-import { nodesMeant } from './nodes-meant.ts';
-import type { DrbdUse } from './use.ts';
+import type { DrbdUse, DrbdUseNode } from './use.ts';
 
 /** `isHere`: whether drbdadm takes the resource for one of this host; undefined where that is not known. */
 export function hostComplaints(
@@ -20,7 +21,7 @@ export function hostComplaints(
   const copies = hosts.map((host) => ({ called: calledBy(host), meant: nodesMeant(host, nodes) }));
   const torn = copies.find(({ meant }) => meant.length > 1);
   if (torn !== undefined) {
-    const which = list(torn.meant.map((node) => node.name));
+    const which = listed(torn.meant.map((node) => node.name));
     return [
       error(
         `DRBD's "on ${torn.called}" could be ${which}: with the peer lost, nobody would be fenced`,
@@ -36,28 +37,28 @@ export function hostComplaints(
   if (strange.length > 0 && lacking.length > 0)
     found.push(
       error(
-        `DRBD has its copies on ${list(strange)}, and nothing tells that ${list(lacking)} is meant`,
+        `DRBD has its copies on ${listed(strange)}, and nothing tells that ${listed(lacking)} is meant`,
         `write "on ${lacking[0]}" in ${file}, as cluster.xml has it, or replicate over addresses of heartbeat links`,
       ),
     );
   else if (strange.length > 0)
     found.push(
       error(
-        `DRBD has a copy on ${list(strange)}, which is no node of cluster.xml: nobody could fence it`,
+        `DRBD has a copy on ${listed(strange)}, which is no node of cluster.xml: nobody could fence it`,
         `take it out of ${file}, or call it there as cluster.xml does`,
       ),
     );
   else if (lacking.length > 0)
     found.push(
       error(
-        `the service may run on ${list(lacking)}, where DRBD has no copy of ${name}`,
+        `the service may run on ${listed(lacking)}, where DRBD has no copy of ${name}`,
         `add "on ${lacking[0]}" to ${file}, or keep the service off by a restricted failoverdomain`,
       ),
     );
   if (idle.length > 0)
     found.push(
       error(
-        `DRBD has a copy on ${list(idle)}, where the service may not run: nobody brings it up there`,
+        `DRBD has a copy on ${listed(idle)}, where the service may not run: nobody brings it up there`,
         `take it out of ${file}, or add ${idle[0]} to the failoverdomain`,
       ),
     );
@@ -84,6 +85,9 @@ function calledBy({ names, ips }: DrbdHost): string {
   return names.length > 0 ? names.join(' ') : (ips[0] ?? 'a host without a name');
 }
 
-function list(words: readonly string[]): string {
-  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
+/** All nodes that the name (with or without the domain) or an address means, which should be one. */
+export function nodesMeant({ names, ips }: DrbdHost, nodes: readonly DrbdUseNode[]): readonly DrbdUseNode[] {
+  const named = names.flatMap((name) => nodesOfHost(nodes, name));
+  const addressed = nodes.filter((node) => node.ips.some((ip) => ips.includes(ip)));
+  return [...new Set([...named, ...addressed])];
 }

@@ -1,5 +1,6 @@
 /** Whether LVM of this host looks into the disks of guests, whose volume groups it would then activate. Pure. */
-import { type Complaint, warning } from './complaint.ts';
+import { firstOf } from '#src/conditions/words.ts';
+import { type Complaint, warning } from '../wanted.ts';
 import { devicesIn, isScanned, type LvmSettings } from './lvm-settings.ts';
 
 export interface GuestDisk {
@@ -31,7 +32,7 @@ export function lvmComplaints(
     if (seen.length === 0) return [];
     return [
       warning(
-        `LVM of this host uses ${some(seen)}, where guests have their data: ${risk}`,
+        `LVM of this host uses ${firstOf(seen, MOST)}, where guests have their data: ${risk}`,
         `lvmdevices --deldev ${seen[0]}, and so for each`,
       ),
     ];
@@ -49,7 +50,7 @@ export function lvmComplaints(
   ];
   return [
     warning(
-      `LVM of this host looks into ${some([...devices, ...lower])}, where guests have their data: ${risk}`,
+      `LVM of this host looks into ${firstOf([...devices, ...lower], MOST)}, where guests have their data: ${risk}`,
       `in the section devices of /etc/lvm/lvm.conf: global_filter = [ ${patterns.map((one) => `"${one}"`).join(', ')} ]`,
     ),
   ];
@@ -59,9 +60,4 @@ export function lvmComplaints(
 function isDisk(names: readonly string[], { scansVolumes }: LvmSettings): boolean {
   const kernel = names.at(-1) ?? '';
   return /^\/dev\/[^/]+$/.test(kernel) && (scansVolumes || !kernel.startsWith('/dev/dm-'));
-}
-
-function some(names: readonly string[]): string {
-  const left = names.length - MOST;
-  return left <= 0 ? names.join(', ') : `${names.slice(0, MOST).join(', ')} and ${left} more`;
 }

@@ -1,5 +1,4 @@
 /** Which devices LVM looks at, by the settings that are in force. Pure. */
-import { isFound } from '../foreign-pattern.ts';
 
 export interface LvmSettings {
   /** Patterns like `r|^/dev/drbd|`: the first that fits a name counts. */
@@ -64,4 +63,19 @@ function passes(names: readonly string[], filter: readonly string[]): boolean | 
 /** Devices that the devices file lists, by the names it has for them. */
 export function devicesIn(text: string): readonly string[] {
   return [...text.matchAll(/\b(?:DEVNAME|IDNAME)=(\/dev\/\S+)/g)].map(([, name = '']) => name);
+}
+
+/** Patterns come from the settings of other programs. More repeats, or a repeated group, could take exponential time. */
+const MOST_REPEATS = 3;
+const LONGEST = 1_000;
+
+/** Whether the pattern is found in the text; undefined for a pattern that is not tried, or none. */
+export function isFound(pattern: string, text: string): boolean | undefined {
+  const repeats = pattern.match(/[*+?{]/g)?.length ?? 0;
+  if (pattern.length > LONGEST || repeats > MOST_REPEATS || /\)[*+?{]/.test(pattern)) return undefined;
+  try {
+    return new RegExp(pattern).test(text);
+  } catch {
+    return undefined;
+  }
 }

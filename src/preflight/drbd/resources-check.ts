@@ -1,5 +1,5 @@
 /** Compares all definitions of DRBD resources with what cluster.xml wants of them. Pure. */
-import type { Complaint } from './complaint.ts';
+import type { Complaint } from '../wanted.ts';
 import { dataComplaints } from './data-check.ts';
 import type { DrbdDefinition } from './definitions.ts';
 import { fencingComplaints } from './fencing-check.ts';

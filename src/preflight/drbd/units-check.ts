@@ -1,6 +1,8 @@
 /** Units of systemd that bring DRBD up, promote it or start guests beside Picket. Pure. */
-import { isActive, isEnabled, type UnitProperties } from '../unit-states.ts';
-import { type Complaint, warning } from './complaint.ts';
+
+import { isActive, isEnabled, systemctl, type UnitProperties } from '../unit-states.ts';
+import { guestStarter } from '../units-here.ts';
+import { type Complaint, warning } from '../wanted.ts';
 
 /** What each does that is for Picket to do. */
 const OTHERS: Readonly<Record<string, string>> = {
@@ -30,13 +32,11 @@ export function unitComplaints(
     const isOn = isActive(states.get(unit));
     if (!isOn && !isEnabled(states.get(unit))) return;
     const name = unit.replace(/\.service$/, '');
-    const what = isOn ? 'runs on this host' : 'is enabled on this host';
-    found.push(
-      warning(
-        `${unit} ${what}: ${why}`,
-        isOn ? `systemctl disable --now ${name}, which also stops what it runs` : `systemctl disable ${name}`,
-      ),
-    );
+    // The first command is not a step, because the operator must read what it stops.
+    const remedy = isOn
+      ? { hint: `systemctl disable --now ${name}, which also stops what it runs` }
+      : systemctl(['disable', name]);
+    found.push({ message: `${unit} ${isOn ? 'runs' : 'is enabled'} on this host: ${why}`, ...remedy });
   };
   for (const [unit, why] of Object.entries(OTHERS)) complain(unit, why);
   for (const unit of resources.flatMap(unitsOf).filter((one) => one.startsWith('drbd-promote@')))
@@ -51,19 +51,13 @@ export function unitComplaints(
       );
   // Resources that are not in cluster.xml need it.
   if (alone && isEnabled(states.get(DRBD)))
-    found.push(
-      warning(
+    found.push({
+      message:
         'drbd.service is enabled on this host: the boot waits there for the peer, and its reload disturbs migrations; Picket brings up what cluster.xml names',
-        'systemctl disable drbd',
-      ),
-    );
+      ...systemctl(['disable', 'drbd']),
+    });
   if (isEnabled(states.get(GUESTS)))
-    found.push(
-      warning(
-        'libvirt-guests is enabled: it starts and stops guests at boot and shutdown, which is for Picket to do',
-        'systemctl disable libvirt-guests, without --now: that would stop the guests',
-      ),
-    );
+    found.push({ code: 'libvirt-guests-enabled', ...guestStarter('libvirt-guests') });
   return found;
 }
 

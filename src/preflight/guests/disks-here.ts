@@ -5,7 +5,7 @@
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import type { Finding, HostDisk } from './guest-types.ts';
+import { error, type Finding, type HostDisk } from './guest-types.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;
@@ -176,10 +176,6 @@ function drbdFindings(
     const text = `no disk of the guest is the DRBD resource ${name} (${minors.join(', ') || 'no device'})`;
     return [error(text, 'name the resource that it uses, or give the guest that device as its disk')];
   });
-}
-
-function error(text: string, fix: string): Finding {
-  return { severity: 'error', stops: 'start', text, fix };
 }
 
 async function readLine({ files }: HostPorts, path: string): Promise<string> {

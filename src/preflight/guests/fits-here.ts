@@ -5,12 +5,19 @@ import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
-import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import { disksHere, type HostPorts } from './disks-here.ts';
-import type { Finding, FitQuestion, GuestFit, HostFits } from './guest-types.ts';
+import {
+  error,
+  type Finding,
+  type FitQuestion,
+  type GuestFit,
+  type HostFits,
+  warning,
+} from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
 
 /** `node`: this node, which needs no connection to itself. Never rejects. */
@@ -20,9 +27,9 @@ export async function fitsHere(
   node: string,
 ): Promise<HostFits> {
   const virsh = virshAt(ports, await hostUri(ports.files));
-  const reached = new Map<string, Promise<string>>();
+  const reached = new Map<string, Promise<Answer>>();
   const others = guests.flatMap(({ peers }) => peers).filter((peer) => peer.node !== node);
-  for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, whyUnreached(ports, uri));
+  for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, virshAt(ports, uri)(['uri']));
   const fits: GuestFit[] = [];
   for (const guest of guests) {
     const domain = parseDomain(guest.definition);
@@ -30,7 +37,11 @@ export async function fitsHere(
     const peers = await Promise.all(
       guest.peers
         .filter((peer) => peer.node !== node)
-        .map(async (peer) => ({ ...peer, why: (await reached.get(peer.uri)) ?? '' })),
+        .map(async (peer) => {
+          const answer = await reached.get(peer.uri);
+          const why = answer === undefined || answer.kind === 'done' ? '' : answer.words;
+          return { ...peer, why, timedOut: answer?.kind === 'silent' && answer.late };
+        }),
     );
     fits.push({ ...(await fitOf(ports, virsh, domain, guest)), peers });
   }
@@ -79,11 +90,6 @@ export async function findPeers(
       return { node: name, uri: routesTo(target, settings, driver)[0]?.uri ?? '' };
     });
   };
-}
-
-async function whyUnreached(ports: VirshPorts, uri: string): Promise<string> {
-  const answer = await virshAt(ports, uri)(['uri']);
-  return answer.kind === 'done' ? '' : answer.words;
 }
 
 const LATE = 'try again when the host is less busy; systemctl status libvirtd says whether it hangs';
@@ -230,12 +236,4 @@ function hostCpu(capabilities: XmlNode | undefined): string {
     ({ attributes }) => attributes['name'] === 'host-model',
   );
   return mode === undefined ? '' : `${textAt(mode, 'vendor')} ${textAt(mode, 'model')}`.trim();
-}
-
-function error(text: string, fix: string): Finding {
-  return { severity: 'error', stops: 'start', text, fix };
-}
-
-function warning(stops: Finding['stops'], text: string, fix: string): Finding {
-  return { severity: 'warning', stops, text, fix };
 }

@@ -1,4 +1,5 @@
 /** Answers of the members about guests, and the report made of them. They travel as JSON: fields are only added. */
+import type { Step } from '#src/conditions/step.ts';
 
 /** A guest that libvirt of a host knows. */
 export interface HostGuest {
@@ -52,15 +53,24 @@ export interface GuestFit {
   readonly disks: readonly HostDisk[];
   /** The host's CPU as guests would see it: model and vendor. */
   readonly cpu: string;
-  /** `why`: the reason why libvirt there can't be reached from here; empty when it can. */
-  readonly peers: readonly { readonly node: string; readonly uri: string; readonly why: string }[];
+  readonly peers: readonly PeerReach[];
+}
+
+/** The result of connecting to libvirt on another node. */
+export interface PeerReach {
+  readonly node: string;
+  readonly uri: string;
+  /** Why the connection failed; empty if it succeeded. */
+  readonly why: string;
+  /** Absent from released versions. */
+  readonly timedOut?: boolean;
 }
 
 /** A disk of a guest, as a host has it. */
 export interface HostDisk {
   readonly target: string;
   readonly source: string;
-  /** Two hosts with the same one have the same disk; empty when that can't be told. */
+  /** Compared between hosts, which may run different versions, so its format is frozen. Empty if unknown. */
   readonly identity: string;
   /** Bytes; 0 when that can't be told. */
   readonly size: number;
@@ -74,6 +84,16 @@ export interface Finding {
   readonly text: string;
   /** The way out. */
   readonly fix: string;
+  /** Commands that replace `fix`, or none. Set on findings about the host, except in released versions. */
+  readonly steps?: readonly Step[];
+}
+
+export function error(text: string, fix: string, stops: Finding['stops'] = 'start'): Finding {
+  return { severity: 'error', stops, text, fix };
+}
+
+export function warning(stops: Finding['stops'], text: string, fix: string): Finding {
+  return { severity: 'warning', stops, text, fix };
 }
 
 /** A guest of the cluster. */

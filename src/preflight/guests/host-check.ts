@@ -1,6 +1,9 @@
 /** Finds settings of this host that endanger guests: libvirt's hook is missing, something else starts guests ... */
+import { advise } from '#src/conditions/advise.ts';
 import type { Commands, Files } from '#src/host/ports.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
+import { guestStarter } from '../units-here.ts';
+import type { Complaint } from '../wanted.ts';
 import type { Finding } from './guest-types.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
@@ -17,8 +20,7 @@ export async function checkHost(
   const isXen = await isXenHost(ports.files);
   const driver = isXen ? 'libxl' : 'qemu';
   const hook = await hookProblem(ports.files, driver);
-  if (hook !== undefined)
-    found.push({ severity: 'warning', stops: 'start', text: hook, fix: installation(driver) });
+  if (hook !== undefined) found.push(asFinding({ message: hook, ...installation(driver) }));
   for (const unit of isXen ? ['libvirt-guests', 'xendomains'] : ['libvirt-guests']) {
     const outcome = await ports.commands.run({
       file: 'systemctl',
@@ -26,13 +28,8 @@ export async function checkHost(
       env: { PATH, LC_ALL: 'C' },
       timeout: 5_000,
     });
-    if (outcome.kind === 'exited' && outcome.stdout.trim() === 'enabled')
-      found.push({
-        severity: 'warning',
-        stops: 'start',
-        text: `${unit} is enabled: it starts and stops guests at boot and shutdown, which is for Picket to do`,
-        fix: `systemctl disable ${unit}, without --now: that would stop the guests`,
-      });
+    if (outcome.kind === 'exited' && outcome.stdout.startsWith('enabled'))
+      found.push(asFinding(guestStarter(unit)));
   }
   if (postcopy.length > 0 && (await forbidsPostcopy(ports.files)))
     found.push({
@@ -40,8 +37,18 @@ export async function checkHost(
       stops: 'migration',
       text: `${USERFAULTFD} is 0: no guest with postcopy="yes" can come here by a live migration (${postcopy.join(', ')})`,
       fix: `echo ${USERFAULTFD}=1 >/etc/sysctl.d/60-qemu-postcopy.conf; sysctl --system`,
+      steps: [],
     });
   return found;
+}
+
+/** Converts the problems that `picket check` finds with DRBD, except for those that `checkHost` also reports. */
+export function asFindings(problems: readonly Complaint[]): readonly Finding[] {
+  return problems.filter(({ code }) => code !== 'libvirt-guests-enabled').map(asFinding);
+}
+
+function asFinding({ severity = 'warning', message, hint = '', steps = [] }: Complaint): Finding {
+  return { severity, stops: 'start', text: message, fix: hint, steps };
 }
 
 const USERFAULTFD = 'vm.unprivileged_userfaultfd';
@@ -85,6 +92,9 @@ async function hookProblem(
 const HOOK = "libvirt's hook of Picket";
 const RISK = 'nothing keeps a guest from being started here by hand while it runs elsewhere';
 
-function installation(driver: 'qemu' | 'libxl'): string {
-  return `install -D -m 0755 /usr/lib/picket/packaging/libvirt/picket ${HOOKS}/${driver}.d/picket; systemctl restart libvirtd`;
+function installation(driver: 'qemu' | 'libxl'): Omit<Complaint, 'message'> {
+  const paths = ['/usr/lib/picket/packaging/libvirt/picket', `${HOOKS}/${driver}.d/picket`];
+  const install = { command: ['install', '-D', '-m', '0755', ...paths] };
+  const { text, steps } = advise`${install}; ${{ command: ['systemctl', 'restart', 'libvirtd'] }}`;
+  return { hint: text, steps };
 }

@@ -1,14 +1,18 @@
 /** Decides from all hosts' answers which can run a guest and take it from each other, as no host can alone. Pure. */
+import { legacy } from '#src/conditions/legacy.ts';
 import { nearest } from '#src/config/suggest.ts';
-import type {
-  Finding,
-  GuestFit,
-  GuestNode,
-  GuestReport,
-  HostDisk,
-  HostFits,
-  HostGuest,
-  HostGuests,
+import { QUERY_MS } from '#src/libvirt/virsh.ts';
+import {
+  error,
+  type Finding,
+  type GuestFit,
+  type GuestNode,
+  type GuestReport,
+  type HostDisk,
+  type HostFits,
+  type HostGuest,
+  type HostGuests,
+  warning,
 } from './guest-types.ts';
 
 /** The guests of one node; `problem` instead when it did not answer. */
@@ -188,7 +192,7 @@ function compareDisks(own: HostDisk, first: HostDisk, reference: string | undefi
     return [error(`${what} has ${own.size} bytes, and ${first.size} on ${reference}: another disk`, fix)];
   if (own.identity !== '' || own.size === 0) return [];
   const text = `${what}: whether it is the same disk as on ${reference} can't be seen`;
-  return [{ severity: 'warning', stops: 'start', text, fix: 'make sure that it is' }];
+  return [warning('start', text, 'make sure that it is')];
 }
 
 /** Reports nodes that can't reach libvirt of `node`: a migration needs a connection of its source to its target. */
@@ -204,16 +208,13 @@ function unreached(
       const own = one.guests?.find(({ name }) => name === guest);
       const peer = own?.peers.find((each) => each.node === node);
       if (peer === undefined || peer.why === '') return [];
-      const [, late] = /does not answer \((within [^)]+)\)/.exec(peer.why) ?? [];
-      if (late !== undefined) {
-        // No matter of keys: these are refused at once.
-        const silent = `libvirt of ${node} did not answer ${one.node} ${late} (${peer.uri})`;
-        return [
-          { severity: 'error', stops: 'migration', text: silent, fix: `on ${one.node}: ${query(peer.uri)}` },
-        ];
+      // A timeout is not a problem of SSH keys, which are refused immediately.
+      if (peer.timedOut ?? legacy.isLibvirtTimeout(peer.why)) {
+        const silent = `libvirt of ${node} did not answer ${one.node} within ${QUERY_MS / 1_000} s (${peer.uri})`;
+        return [error(silent, `on ${one.node}: ${query(peer.uri)}`, 'migration')];
       }
       const text = `${one.node} can't reach libvirt of ${node} (${peer.uri}): ${peer.why}`;
-      return [{ severity: 'error', stops: 'migration', text, fix: wayTo(one.node, peer.uri) }];
+      return [error(text, wayTo(one.node, peer.uri), 'migration')];
     });
 }
 
@@ -225,8 +226,4 @@ function wayTo(from: string, uri: string): string {
   const works = `${query(uri)} must work there as root, without a question`;
   const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
   return host === undefined ? `on ${from}: ${works}` : `on ${from} as root: ssh-copy-id ${host}; ${works}`;
-}
-
-function error(text: string, fix: string): Finding {
-  return { severity: 'error', stops: 'start', text, fix };
 }

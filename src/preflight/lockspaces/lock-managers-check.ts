@@ -1,5 +1,5 @@
 /** Who leads the kernel's lock manager beside Picket, and whether LVM asks it for locks. Pure. */
-import { isActive, isEnabled, type UnitProperties } from '../unit-states.ts';
+import { isActive, isEnabled, systemctl, type UnitProperties } from '../unit-states.ts';
 import type { Finding, Wanted } from '../wanted.ts';
 
 type States = ReadonlyMap<string, UnitProperties>;
@@ -24,7 +24,7 @@ export function leaderFindings(wanted: Wanted, states: States): readonly Finding
     {
       wanted,
       message: `this host starts ${found.map(unitOf).join(' and ')}: ${why}`,
-      hint: `systemctl disable ${found.join(' ')}, then a reboot of each node`,
+      ...systemctl(['disable', ...found], ', then a reboot of each node'),
     },
   ];
 }
@@ -36,7 +36,7 @@ export function lvmlockdFindings(wanted: Wanted, states: States): readonly Findi
   if (load === 'not-found')
     return [{ wanted, message: 'this host has no lvmlockd', hint: 'apt-get install lvm2-lockd' }];
   if (load !== 'masked') return [];
-  return [{ wanted, message: `${LVMLOCKD} is masked on this host`, hint: 'systemctl unmask lvmlockd' }];
+  return [{ wanted, message: `${LVMLOCKD} is masked on this host`, ...systemctl(['unmask', 'lvmlockd']) }];
 }
 
 /** `told`: by `lvmconfig --type full global/use_lvmlockd`. */

@@ -7,7 +7,7 @@ import { conditionsOf, legacy, legacyIdentity } from '#src/conditions/legacy.ts'
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
-import { listed } from '#src/conditions/words.ts';
+import { by, listed } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { whyAway } from '../status/nodes.ts';
@@ -121,7 +121,7 @@ function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Find
   const { name, standby: said } = node;
   if (said === undefined || isToReboot(node) || waits.some(({ since }) => since === said.since)) return [];
   const severity = at - said.since < FORGOTTEN ? 'warning' : 'error';
-  const text = `${name} is in standby${said.who === '' ? '' : ` by ${said.who}`}: it takes no services, also when another node fails`;
+  const text = `${name} is in standby${by(said.who)}: it takes no services, also when another node fails`;
   const steps = [picket('online', name)];
   return [{ area: 'services', severity, nodes: [name], text, since: said.since, steps }];
 }

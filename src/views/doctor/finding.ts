@@ -3,6 +3,7 @@
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { AREAS, type Area } from '#src/conditions/types.ts';
 import { listed } from '#src/conditions/words.ts';
+import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** An operator's word is meant, until it is forgotten: whoever restricts something for some work is back after that. */
@@ -38,11 +39,6 @@ export function asStep(command: string | readonly string[], on?: string): Step {
   return { command: words, ...(on !== undefined && { on }) };
 }
 
-/** What an error says, without the commands that it proposes: one stands below. */
-export function firstSentence(text: string): string {
-  return text.split(/\. (?=[A-Z])/)[0] ?? text;
-}
-
 /** The steps as one line that a shell takes. */
 export function lineOf(steps: readonly Step[]): string {
   return steps.map(commandLine).join(' && ');
@@ -76,12 +72,13 @@ function merged(all: readonly Finding[]): Finding {
   return { ...first, nodes, steps, ...(times.length > 0 && { since: Math.min(...times) }) };
 }
 
-/** Commands that a way out in words may begin with, and that can be typed as they stand. */
-const LITERAL =
-  /^(?:systemctl (?:disable|enable|unmask|start|restart|status) [\w@.:-]+|(?:chmod|chown) \w+ [\w./@-]+|install -D [\w ./-]+|picket [a-z-]+(?: [\w:./@-]+)*)(?=$|[;,)\s])/;
-
-/** The command at the beginning of a way out, if there is one. */
-export function stepIn(words: string, on: string): readonly Step[] {
-  const found = LITERAL.exec(words)?.[0];
-  return found === undefined ? [] : [asStep(found.trim(), on)];
+/** A problem of a host, with its commands. Without commands, the hint is part of the text and `otherwise` is proposed. */
+export function withRemedy(
+  node: string,
+  { message, hint = '', steps = [] }: Pick<ConfigProblem, 'message' | 'hint' | 'steps'>,
+  otherwise: Step,
+): Pick<Finding, 'nodes' | 'text' | 'steps'> {
+  if (steps.length > 0)
+    return { nodes: [node], text: message, steps: steps.map((step) => ({ ...step, on: node })) };
+  return { nodes: [node], text: hint === '' ? message : `${message} (${hint})`, steps: [otherwise] };
 }

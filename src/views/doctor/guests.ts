@@ -1,10 +1,10 @@
 /** Judges what libvirt of all nodes says about the managed guests. Pure. */
 
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
-import { legacy } from '#src/conditions/legacy.ts';
+import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
-import { asStep, type Finding, stepIn, type Well } from './finding.ts';
+import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
   // A node that is away, or does not answer at all, is told of once.
@@ -24,16 +24,11 @@ function silent(node: string, problem: string): Finding {
   return { area: 'guests', severity: 'error', nodes: [node], text: problem, steps };
 }
 
-/** A way out in words is part of the text; `guest`: one that `picket doctor` can be asked about. */
-function ofHost(node: string, { severity, text, fix }: GuestFinding, guest: string): Finding {
-  const typed = fix.split('; ').map((words) => stepIn(words, node));
-  const about = { area: 'guests', severity, nodes: [node] } as const;
-  if (typed.every((one) => one.length > 0)) return { ...about, text, steps: typed.flat() };
-  return {
-    ...about,
-    text: `${text} (${fix})`,
-    steps: [guest === '' ? picket('guest', 'list') : picket('doctor', guest)],
-  };
+/** `guest` is any guest that `picket doctor` can show the finding for. */
+function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
+  const { severity, text: message, fix: hint, steps = legacyFixSteps(hint) } = finding;
+  const details = guest === '' ? picket('guest', 'list') : picket('doctor', guest);
+  return { area: 'guests', severity, ...withRemedy(node, { message, hint, steps }, details) };
 }
 
 /** One finding for a guest and a node: `picket doctor GUEST` has the rest, with the ways out. */

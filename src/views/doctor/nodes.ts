@@ -1,16 +1,17 @@
 /** Judges what the nodes tell of themselves: daemon, key file, clock, disk, what they lack for cluster.xml. Pure. */
 
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
-import { legacy } from '#src/conditions/legacy.ts';
+import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { listed, times } from '#src/conditions/words.ts';
+import type { KeyProblem } from '#src/config/key-file.ts';
 import { duration, took } from '#src/config/lengths-of-time.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
-import { asStep, type Finding, stepIn, type Well } from './finding.ts';
+import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, drbdWell } from './storage.ts';
 
@@ -41,7 +42,10 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...clockFindings(one, nodes),
       ...drbdFindings(node, look.drbd),
       ...strayFindings(node, look),
-      ...look.problems.map((problem) => lack(node, problem, asStep('picket check --all-nodes'))),
+      ...look.problems.map((problem) => {
+        const fallback = problem.area === undefined && legacyProblem(problem.message, problem.hint);
+        return problemFinding(node, { ...problem, ...fallback }, asStep('picket check --all-nodes'));
+      }),
     ];
   });
 }
@@ -100,34 +104,28 @@ export function hostFindings(
   return found;
 }
 
-function keyFindings(
-  node: string,
-  { key: { path, problem, foreign } }: MemberLook,
-  all: readonly DoctorNode[],
-): readonly Finding[] {
-  const about = { area: 'key file', severity: 'error', nodes: [node] } as const;
-  const good = all.find((one) => {
-    const key = one.look?.key;
-    return one.node !== node && key?.problem === '' && key.foreign.length === 0;
-  })?.node;
+function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode[]): readonly Finding[] {
+  const { path, problem, foreign } = key;
+  const good = all.find(
+    ({ node: other, look }) => other !== node && look?.key.problem === '' && look.key.foreign.length === 0,
+  )?.node;
   // Refused with the reason, and what to do first, where that would cut nodes off.
   const copy =
     good === undefined ? asStep('picket reload', node) : asStep(['scp', `${good}:${path}`, path], node);
-  if (problem !== '') return [{ ...about, ...keyProblem(problem, node, [copy]) }];
+  if (problem !== '') return [keyFinding(node, { ...legacyKeyProblem(problem), ...key }, copy)];
   if (foreign.length === 0) return [];
   const text = `${path} is not the key that ${listed(foreign)} ${foreign.length === 1 ? 'uses' : 'use'}: after its next start ${node} would be alone`;
-  return [{ ...about, text, steps: [copy] }];
+  return [keyFinding(node, { summary: text, steps: [] }, copy)];
 }
 
-/** The problem of a key file, which ends with the way out in parentheses. */
-export function keyProblem(
-  problem: string,
+/** `replace` is proposed if the file cannot be repaired in place. */
+export function keyFinding(
   node: string,
-  otherwise: Finding['steps'],
-): Pick<Finding, 'text' | 'steps'> {
-  const [, text = problem, wayOut = ''] = /^(.*) \(([^()]*)\)$/.exec(problem) ?? [];
-  const steps = /^ch(?:mod|own) /.test(wayOut) ? stepIn(wayOut, node) : [];
-  return { text, steps: steps.length > 0 ? steps : otherwise };
+  { summary, steps }: Omit<KeyProblem, 'problem'>,
+  replace: Step,
+): Finding {
+  const remedy = withRemedy(node, { message: summary, hint: undefined, steps }, replace);
+  return { area: 'key file', severity: 'error', ...remedy };
 }
 
 function clockFindings({ node, clock, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
@@ -144,15 +142,10 @@ function clockFindings({ node, clock, look }: DoctorNode, all: readonly DoctorNo
   ];
 }
 
-const STORAGE = /drbd|dlm|gfs2|lvm|lockspace|volume group/i;
-
-/** What `picket check` has against the host. `more`: shows the place in the file. */
-export function lack(node: string, { severity, message, hint = '' }: ConfigProblem, more: Step): Finding {
-  const typed = stepIn(hint, node);
-  const text = hint === '' || typed.length > 0 ? message : `${message} (${hint})`;
-  const area = STORAGE.test(message) ? 'storage' : 'cluster.xml';
-  const steps = typed.length > 0 ? typed : [more];
-  return { area, severity, nodes: [node], text, steps };
+/** A problem that `picket check` reports. `check` is the command that shows its place in the file. */
+export function problemFinding(node: string, problem: ConfigProblem, check: Step): Finding {
+  const { area = 'cluster.xml', severity } = problem;
+  return { area, severity, ...withRemedy(node, problem, check) };
 }
 
 /** One line for each area; whoever prints them leaves out those with errors. */

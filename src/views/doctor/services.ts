@@ -4,6 +4,7 @@ import type { MemberLook } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { withoutRemedy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { by } from '#src/conditions/words.ts';
 import { stuckText } from '../status/services.ts';
 import { type Finding, FORGOTTEN, type Well } from './finding.ts';
 
@@ -52,7 +53,7 @@ function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly F
   if (frozen) {
     const { since: _, ...rest } = about;
     const { who = '', since: from } = service.frozenBy ?? {};
-    const text = `${id} is frozen${who === '' ? '' : ` by ${who}`}: not monitored, so it may be down; not restarted, not moved`;
+    const text = `${id} is frozen${by(who)}: not monitored, so it may be down; not restarted, not moved`;
     const when = from === undefined ? {} : { since: from };
     found.push({ ...rest, ...when, severity: 'warning', text, steps: [picket('thaw', id)] });
   }

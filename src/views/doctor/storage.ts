@@ -1,5 +1,7 @@
 /** Judges DRBD as a node sees it: each node tells of its own disks and connections. Pure. */
+
 import type { MemberLook } from '#src/api/types/doctor.ts';
+import { whenRepaired } from '#src/conditions/step.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
@@ -53,8 +55,8 @@ function finding(
   command: string,
   first?: string,
 ): Finding {
-  const condition = first === undefined ? {} : { condition: { kind: 'repaired', what: first } as const };
-  const steps = [{ ...asStep(command, node), ...condition }];
+  const step = asStep(command, node);
+  const steps = [first === undefined ? step : whenRepaired(first, step)];
   return { area: 'storage', severity, nodes: [node], text, steps };
 }
 

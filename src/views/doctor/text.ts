@@ -3,8 +3,7 @@
 import { conditionText } from '#src/conditions/step.ts';
 import { listed } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Look } from '#src/views/columns.ts';
-import { columns } from '../columns.ts';
+import { columns, type Look } from '../columns.ts';
 import { since as sinceText } from '../times.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';
 

@@ -49,14 +49,24 @@ function verdict(state: Verdict['state'], reasons: readonly string[]): Verdict {
   return { state, code: CODES[state], reasons };
 }
 
+/** The reasons without the details that the web page lists in full below them. */
+export function headlines(status: StatusDocument): readonly string[] {
+  const { state, reasons } = check(status);
+  return state === 'OK' ? reasons : [...disasters(status, true), ...worries(status, true)];
+}
+
 /** Something does not run that should, or nothing could be started. */
-function disasters(status: StatusDocument): readonly string[] {
+function disasters(status: StatusDocument, brief = false): readonly string[] {
   const { view, waits, nodes, services } = status;
-  if (view === null) return [`${status.node} has no view of the cluster: ${waits[0]?.what ?? status.state}`];
+  const detail = (text: string): string => (brief ? '' : `: ${text}`);
+  if (view === null) {
+    const cause = waits[0] === undefined ? `: ${status.state}` : detail(waits[0].what);
+    return [`${status.node} has no view of the cluster${cause}`];
+  }
   const lost = nodes.filter(({ standing }) => standing === 'lost');
   const isOwned = ({ owner }: ServiceStatus): boolean => lost.some(({ name }) => name === owner);
   return [
-    ...(view.quorate ? [] : [`not quorate: ${view.reason}`]),
+    ...(view.quorate ? [] : [`not quorate${detail(view.reason)}`]),
     ...lost.map(({ name }) => {
       const waiting = services.filter(({ owner }) => owner === name).length;
       return `${name} is lost and not fenced yet, ${waiting} ${waiting === 1 ? 'service waits' : 'services wait'} for that`;
@@ -78,17 +88,18 @@ function isDown({ state, only }: ServiceStatus, members: readonly string[]): boo
 const PASSING = ['starting', 'stopping', 'recovering', 'recoverable', 'checking'];
 
 /** It runs, but the next failure may not be survived, or somebody has to look at it some time. */
-function worries(status: StatusDocument): readonly string[] {
+function worries(status: StatusDocument, brief = false): readonly string[] {
   const { view, services, locked, maintenance, nodes } = status;
   if (view === null) return [];
   const missing = redundancy(status);
   const frozen = services.filter((one) => one.frozen);
+  const thaws = frozen.map(({ id }) => picket('thaw', id));
   const members = view.members.length > 1 ? nodes.filter(({ name }) => view.members.includes(name)) : [];
   const named = (armed: string): readonly string[] =>
     members.flatMap(({ name, fencing }) => (fencing?.armed === armed ? [name] : []));
   const [none, some] = [named('no'), named('partly')];
   return [
-    ...(missing === undefined ? [] : [missing.text]),
+    ...(missing === undefined || (brief && missing.steps.length > 0) ? [] : [missing.text]),
     ...(maintenance === undefined ? [] : ['the cluster is in maintenance']),
     ...(locked === undefined ? [] : ['the cluster is locked']),
     ...about(
@@ -106,10 +117,7 @@ function worries(status: StatusDocument): readonly string[] {
     ),
     ...(none.length === 0 ? [] : [`${listed(none)} can't be fenced`]),
     ...(some.length === 0 ? [] : [`${listed(some)} can be fenced from some nodes only`]),
-    ...newWarnings(
-      status,
-      frozen.map(({ id }) => picket('thaw', id)),
-    ).map(({ text }) => text),
+    ...(brief ? [] : newWarnings(status, thaws).map(({ text }) => text)),
   ];
 }
 

@@ -6,10 +6,9 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { listed } from '#src/conditions/words.ts';
+import { by, listed } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
-import type { Paint, Palette } from '#src/views/columns.ts';
-import type { Cell } from '../columns.ts';
+import type { Cell, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
 type Rows = readonly (readonly Cell[])[];
@@ -18,7 +17,7 @@ type Rows = readonly (readonly Cell[])[];
 export function fencingRows(status: StatusDocument, palette: Palette): Rows {
   const rows = status.nodes.flatMap(({ name, fencing }): Rows => {
     if (fencing === undefined) return [];
-    const armed = { text: fencing.armed, paint: armedPaint(fencing, palette) };
+    const armed = { text: fencing.armed, paint: palette[ARMED_COLORS[fencing.armed]] };
     return [[{ text: name }, armed, { text: proven(fencing, status.at) }, { text: fencing.why }]];
   });
   return rows.length === 0 ? [] : [head(['Node', 'Armed', 'Proven', 'Why'], palette), ...rows];
@@ -62,12 +61,13 @@ export function unarmed(status: StatusDocument, palette: Palette): Rows {
     if (fencing === undefined || fencing.armed === 'yes') return [];
     // Of a lost node the wait for its fence tells more.
     const why = told.has(name) || standing === 'lost' ? 'see above' : fencing.why;
-    const text = `${UNARMED[fencing.armed]}${why === '' ? '' : `: ${why}`}`;
-    return [[{ text: name }, { text, paint: armedPaint(fencing, palette) }]];
+    const text = `${ARMED[fencing.armed]}${why === '' ? '' : `: ${why}`}`;
+    return [[{ text: name }, { text, paint: palette[ARMED_COLORS[fencing.armed]] }]];
   });
 }
 
-const UNARMED = {
+export const ARMED = {
+  yes: 'can be fenced',
   no: "can't be fenced",
   partly: 'can be fenced from some nodes only',
   unknown: 'not known yet whether it can be fenced',
@@ -77,8 +77,7 @@ const UNARMED = {
 export function lastFence({ fences, at }: StatusDocument): string | undefined {
   const last = fences.find(({ state }) => state !== 'called-off');
   if (last === undefined || last.ended === null || last.state !== 'fenced') return undefined;
-  const by = last.by === '' ? '' : ` by ${last.by}`;
-  return `${last.node} ${since(last.ended, at)}${by}, ${methodOf(last)}; more: ${commandLine(picket('fences'))}`;
+  return `${last.node} ${since(last.ended, at)}${by(last.by)}, ${methodOf(last)}; more: ${commandLine(picket('fences'))}`;
 }
 
 /** `fences`: the newest first. */
@@ -86,7 +85,7 @@ export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[]
   if (fences.length === 0) return [];
   const rows = fences.map((fence): readonly Cell[] => [
     { text: fence.node },
-    { text: fence.state, paint: fencePaint(fence, palette) },
+    { text: fence.state, paint: palette[FENCE_COLORS[fence.state]] },
     { text: since(fence.ended ?? fence.began, status.at) },
     { text: fence.by || '-' },
     { text: methodOf(fence) },
@@ -109,31 +108,14 @@ function proven({ proven: proof }: NodeFencing, now: number): string {
   return `${how} ${since(proof.at, now)}${proof.ms === null ? '' : `, took ${took(proof.ms)}`}`;
 }
 
-function armedPaint({ armed }: NodeFencing, palette: Palette): Paint {
-  switch (armed) {
-    case 'yes':
-      return palette.good;
-    case 'partly':
-    case 'unknown':
-      return palette.careful;
-    case 'no':
-      return palette.bad;
-  }
-}
-
-function fencePaint({ state }: FenceStatus, palette: Palette): Paint {
-  switch (state) {
-    case 'fenced':
-      return palette.good;
-    case 'retrying':
-      return palette.bad;
-    case 'waiting':
-    case 'running':
-      return palette.careful;
-    case 'called-off':
-      return palette.dim;
-  }
-}
+const ARMED_COLORS = { yes: 'good', partly: 'careful', unknown: 'careful', no: 'bad' } as const;
+const FENCE_COLORS = {
+  fenced: 'good',
+  retrying: 'bad',
+  waiting: 'careful',
+  running: 'careful',
+  'called-off': 'dim',
+} as const;
 
 function fenceWhy({ attempts, state, lastError, evidence }: FenceStatus): string {
   const tries = attempts > 1 ? `${attempts} attempts` : '';

@@ -1,8 +1,7 @@
 /** The lockspaces of `picket status`: which nodes have them, and while one is blocked, since when and why. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Palette } from '#src/views/columns.ts';
-import type { Cell } from '../columns.ts';
+import type { Cell, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
 export function lockspaceRows(

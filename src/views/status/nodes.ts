@@ -2,9 +2,9 @@
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
+import { by } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
-import type { Paint, Palette } from '#src/views/columns.ts';
-import type { Cell } from '../columns.ts';
+import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
 /** `node1 (this node), node2; all links up`; undefined when something about a node needs a line of its own. */
@@ -15,7 +15,12 @@ export function calmNodes({ nodes: all, view }: StatusDocument): string | undefi
 }
 
 function isCalm(node: NodeStatus): boolean {
-  return standingText(node) === 'member' && node.links.every(({ up }) => up) && nodeWhy(node) === '';
+  return (
+    node.standing === 'member' &&
+    isPeerExpected(node) &&
+    node.links.every(({ up }) => up) &&
+    nodeWhy(node) === ''
+  );
 }
 
 /** A sentence for each node. It omits the reasons for links that a warning on the same screen explains. */
@@ -109,11 +114,13 @@ function nodeState(node: NodeStatus): string {
   return node.standby === undefined ? state : `${state}, standby`;
 }
 
-function standingText({ standing, peer }: NodeStatus): string {
-  // Of one that is away nothing else is expected than silence.
-  const expected = standing === 'member' ? ['up'] : ['left', 'dead'];
-  if (peer === 'self' || peer === 'unknown' || expected.includes(peer)) return standing;
-  return `${standing}, ${peer}`;
+function standingText(node: NodeStatus): string {
+  return isPeerExpected(node) ? node.standing : `${node.standing}, ${node.peer}`;
+}
+
+/** Whether the failure detector agrees with the ledger: a member is up, and any other node is silent. */
+function isPeerExpected({ standing, peer }: NodeStatus): boolean {
+  return ['self', 'unknown', ...(standing === 'member' ? ['up'] : ['left', 'dead'])].includes(peer);
 }
 
 function nodePaint(node: NodeStatus, palette: Palette): Paint {
@@ -161,7 +168,6 @@ function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] 
 }
 
 function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {
-  const by = who === '' ? '' : ` by ${who}`;
-  if (reboot === undefined || reboot.failed !== null) return `in standby${by}: picket online ${name}`;
-  return standing === 'member' ? `to be rebooted${by}` : `reboots${by}`;
+  if (reboot === undefined || reboot.failed !== null) return `in standby${by(who)}: picket online ${name}`;
+  return standing === 'member' ? `to be rebooted${by(who)}` : `reboots${by(who)}`;
 }

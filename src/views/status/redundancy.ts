@@ -6,6 +6,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { wayBack } from '#src/conditions/remedies.ts';
+import { by } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 
@@ -23,8 +24,7 @@ export function redundancy(status: StatusDocument): Advice | undefined {
     const { name, standby } = node;
     if (standby === undefined || away.includes(node))
       return `${name} is away since ${since(awaySince(node, status), at)}`;
-    const by = standby.who === '' ? '' : ` by ${standby.who}`;
-    return `${name} is in standby${by} since ${since(standby.since, at)}`;
+    return `${name} is in standby${by(standby.who)} since ${since(standby.since, at)}`;
   });
   // One that is alive and can't be understood has a warning, which says what helps.
   const ways = missing
@@ -55,6 +55,7 @@ function ownFault(
   { lastFailover }: StatusDocument,
 ): Advice | undefined {
   const isAway = standing === 'fenced' && peer !== 'up' && peer !== 'late' && lastFailover?.node === name;
+  // The system's error code is the only part of the cause that is matched. `hostError` always appends it.
   if (!isAway || lastFailover.why?.includes('ENOSPC') !== true) return undefined;
   const look = { ...picket('status'), on: name };
   return advise`: its disk was full, and picketd can't start before there is room. On ${name}, ${look} says where to make it`;

@@ -6,8 +6,7 @@
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import type { Paint, Palette } from '#src/views/columns.ts';
-import type { Cell } from '../columns.ts';
+import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
 /** With more services than this only those are listed that need a look. */

@@ -3,13 +3,12 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
+import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
-import type { Look } from '#src/views/columns.ts';
-import { type Cell, columns } from '../columns.ts';
+import { type Cell, columns, type Look } from '../columns.ts';
 import { clockTime, since } from '../times.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, stuckText } from './services.ts';
@@ -119,13 +118,13 @@ export function newWarnings(status: StatusDocument, said: readonly Step[] = []):
   const listed = waitsOf(status);
   const above = new Set([...(redundancy(status)?.steps ?? []), ...said].map(commandLine));
   return warningsOf(status).filter((warning) => {
-    const { node, cause, steps } = warning;
+    const { node, device, cause, steps } = warning;
     if (listed.some((wait) => isSameLook(wait.steps, steps))) return false;
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
     if (!hasCode(warning, 'fence.device-failed') || cause === undefined) return true;
-    return !listed.some(
-      (wait) => wait.area === 'fencing' && wait.node === node && wait.cause?.includes(cause) === true,
-    );
+    const namesDevice = (wait: Condition): boolean =>
+      wait.device === undefined ? legacy.namesFault(wait, cause) : wait.device === device;
+    return !listed.some((wait) => wait.area === 'fencing' && wait.node === node && namesDevice(wait));
   });
 }
 

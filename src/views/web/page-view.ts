@@ -3,22 +3,22 @@
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
-import { check } from '#src/views/status/check.ts';
+import { check, headlines } from '#src/views/status/check.ts';
 import { isAway } from '#src/views/status/failover.ts';
-import { fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
+import { ARMED, fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';
 import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
 import { failedServices, serviceCounts, serviceRows } from '#src/views/status/services.ts';
 import { withoutView } from '#src/views/status/text.ts';
 import { clockTime } from '#src/views/times.ts';
 import { failoversOf, standingFences } from './failovers.ts';
-import type { Cell, NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
+import type { NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
 import { TONES, tableOf } from './tones.ts';
 import { troublesOf } from './troubles.ts';
 
 /** `events`: those of failovers that this node has kept. */
 export function pageView(status: StatusDocument, events: readonly ClusterEvent[]): PageView {
-  const { state, reasons } = check(status);
+  const { state } = check(status);
   const troubles = troublesOf(status);
   const view: PageView = {
     cluster: status.cluster,
@@ -26,7 +26,7 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
     clock: clockTime(status.at, status.at),
     tone: { OK: 'good', WARNING: 'careful', CRITICAL: 'bad', UNKNOWN: 'bad' }[state] as Tone,
     verdict: state,
-    reasons: newReasons(reasons, troubles, status),
+    reasons: reasonsOf(status, troubles),
     about: about(status),
     troubles,
     nodes: nodesOf(status),
@@ -49,22 +49,10 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
   return mapTexts(view, oneLine);
 }
 
-/** Without those that stand in full below; where all do, how the services are. */
-function newReasons(
-  reasons: readonly string[],
-  troubles: readonly Trouble[],
-  status: StatusDocument,
-): readonly string[] {
-  const told = troubles.map(({ what }) =>
-    what.map((part) => (typeof part === 'string' ? part : part.line)).join(''),
-  );
-  const left = reasons
-    .filter((reason) => !told.includes(reason))
-    .map((reason) => {
-      const cause = told.find((text) => reason.endsWith(`: ${text}`));
-      return cause === undefined ? reason : reason.slice(0, -`: ${cause}`.length);
-    });
-  if (left.length > 0) return left;
+/** If the list of troubles covers all reasons, this summarizes the services instead. */
+function reasonsOf(status: StatusDocument, troubles: readonly Trouble[]): readonly string[] {
+  const reasons = headlines(status);
+  if (reasons.length > 0) return reasons;
   const open = troubles.filter(({ tone }) => tone !== 'plain').length;
   return [
     `${open} ${open === 1 ? 'thing needs' : 'things need'} a look`,
@@ -87,7 +75,7 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
   const matters = new Set(toBeFenced(status).map(({ name }) => name));
   return withoutDeafLinks(status.nodes).map((node, index) => {
     const [, state, since, , why] = rows[index] ?? [];
-    const armed = fencing.find(([name]) => name?.text === node.name)?.[1];
+    const tone = fencing.find(([name]) => name?.text === node.name)?.[1]?.tone ?? 'plain';
     return {
       name: node.name,
       local: node.local,
@@ -98,22 +86,12 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
       why: why?.text ?? '',
       // Those of a node that has said goodbye count as up for a deadtime more.
       links: node.standing === 'left' ? [] : linksOf(node),
-      fencing: fencingOf(matters.has(node.name) ? armed : undefined),
+      fencing:
+        node.fencing !== undefined && matters.has(node.name)
+          ? { text: ARMED[node.fencing.armed], tone }
+          : { text: '', tone: 'plain' },
     };
   });
-}
-
-const ARMED: Readonly<Record<string, string>> = {
-  yes: 'can be fenced',
-  partly: 'can be fenced from some nodes only',
-  no: "can't be fenced",
-  unknown: 'not known yet whether it can be fenced',
-};
-
-function fencingOf(armed: Cell | undefined): Cell {
-  return armed === undefined
-    ? { text: '', tone: 'plain' }
-    : { ...armed, text: ARMED[armed.text] ?? armed.text };
 }
 
 function linksOf({ links, local }: NodeStatus): NodeView['links'] {
@@ -140,7 +118,9 @@ function servicesOf(status: StatusDocument): readonly ServiceView[] {
     const service = status.services.find((one) => one.id === id?.text);
     if (service === undefined || state === undefined) return [];
     const { id: name, migration, lastKnown } = service;
-    const isTold = told.has(name) || state.text === 'owner lost' || lastKnown !== undefined;
+    const isLost = status.nodes.some((node) => node.name === service.owner && node.standing === 'lost');
+    const hasFlags = service.frozen || service.partial !== undefined;
+    const isTold = told.has(name) || (isLost && !hasFlags) || lastKnown !== undefined;
     return [
       {
         id: name,

@@ -104,13 +104,11 @@ function toneOf({ node, service }: Condition, { view, nodes, services }: StatusD
 }
 
 function warnings(status: StatusDocument): readonly Trouble[] {
-  return newWarnings(status).map(({ text, steps, since }) => {
-    return {
-      ...plain(`warning ${text.slice(0, 40)}`, 'careful'),
-      what: wordsOf(text, steps),
-      since: since === undefined ? '' : sinceText(since, status.at),
-    };
-  });
+  return newWarnings(status).map(({ code, text, steps, since }, index) => ({
+    ...plain(`warning ${index} ${code}`, 'careful'),
+    what: wordsOf(text, steps),
+    since: since === undefined ? '' : sinceText(since, status.at),
+  }));
 }
 
 function plain(key: string, tone: Tone): Trouble {

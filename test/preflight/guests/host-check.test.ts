@@ -1,6 +1,6 @@
 /** What of a host endangers its guests: a hook that is missing, asleep or of another version, and libvirt-guests. */
 import { expect, test } from 'vitest';
-import { checkHost, HOOK_VERSION } from '#src/preflight/guests/host-check.ts';
+import { asFindings, checkHost, HOOK_VERSION } from '#src/preflight/guests/host-check.ts';
 
 async function findings(
   hooks: Readonly<Record<string, string>>,
@@ -61,4 +61,14 @@ test.each<[string, Readonly<Record<string, string>>, readonly string[], RegExp]>
   ],
 ])('a kernel that forbids post-copy %s', async (_, files, postcopy, words) => {
   expect(await findings({ 'qemu.d/picket': CURRENT, ...files }, { postcopy })).toMatch(words);
+});
+
+test('a DRBD problem becomes a finding, unless the host check also reports it', () => {
+  const problems = [
+    { severity: 'error', message: 'no copy', hint: 'copy it' },
+    { code: 'libvirt-guests-enabled', message: 'any wording' },
+  ] as const;
+  expect(asFindings(problems)).toEqual([
+    { severity: 'error', stops: 'start', text: 'no copy', fix: 'copy it', steps: [] },
+  ]);
 });

@@ -3,18 +3,18 @@ import type { ControlError } from '#src/api/client-error.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import { asStep, type Finding, firstSentence, sorted } from '#src/views/doctor/finding.ts';
-import { hostFindings, keyProblem, lack } from '#src/views/doctor/nodes.ts';
+import { asStep, type Finding, sorted } from '#src/views/doctor/finding.ts';
+import { hostFindings, keyFinding, problemFinding } from '#src/views/doctor/nodes.ts';
 import { type CheckedFile, checkFile } from '../check-command.ts';
 import { readHostname } from '../hostname.ts';
-import { explain } from '../run.ts';
+import { CliError, explain } from '../run.ts';
 import { hostHere, keepsVersion } from './host.ts';
 
 export async function findAlone(error: ControlError, now: Millis): Promise<readonly Finding[]> {
   const files = createFiles();
   const [host, checked, isKept] = await Promise.all([
     hostHere(files),
-    checkFile(files).catch(explain),
+    checkFile(files).catch((cause: unknown) => (cause instanceof CliError ? cause.summary : explain(cause))),
     keepsVersion(files),
   ]);
   const node = (typeof checked === 'string' ? undefined : checked.node) ?? (await readHostname(files));
@@ -32,8 +32,7 @@ export async function findAlone(error: ControlError, now: Millis): Promise<reado
   ];
 }
 
-function noFile(node: string, why: string): Finding {
-  const text = why.replace('; name the file: picket check FILE', '');
+function noFile(node: string, text: string): Finding {
   return {
     area: 'cluster.xml',
     severity: 'error',
@@ -45,31 +44,25 @@ function noFile(node: string, why: string): Finding {
 
 function fileFindings(node: string, { path, problems, key, config }: CheckedFile): readonly Finding[] {
   const found = problems.map((problem) => {
-    const { text, ...rest } = lack(node, problem, asStep('picket check', node));
+    const { text, ...rest } = problemFinding(node, problem, asStep('picket check', node));
     return { ...rest, text: `${path}:${problem.line}: ${text}` };
   });
   if (key === undefined || config === undefined) return found;
   const { auth } = config.heartbeat;
   const other = config.nodes.find(({ name }) => name !== node)?.name;
   const copy = other === undefined ? ['picket', 'keygen', auth] : ['scp', `${other}:${auth}`, auth];
-  const { text, steps } = keyProblem(key, node, [asStep(copy, node)]);
   // Nobody here can tell whether the other nodes have one.
-  const isNew = other !== undefined && steps[0]?.command[0] === 'scp';
+  const isNew = other !== undefined && key.steps.length === 0;
   const more = isNew ? `; in a new cluster, where no node has one yet, make it: picket keygen ${auth}` : '';
-  return [{ area: 'key file', severity: 'error', nodes: [node], text: `${text}${more}`, steps }, ...found];
+  return [keyFinding(node, { ...key, summary: `${key.summary}${more}` }, asStep(copy, node)), ...found];
 }
 
 function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, isBlocked: boolean): Finding {
   const about = { area: 'daemon', severity: 'error', nodes: [node] } as const;
   const since = unit === undefined || unit.since === null ? {} : { since: unit.since };
   if (error.kind !== 'no-daemon') {
-    const text = firstSentence(error.message);
-    const isDenied = error.kind === 'denied';
-    return {
-      ...about,
-      text,
-      steps: [asStep(isDenied ? 'sudo picket doctor' : 'journalctl -u picket -n 50', node)],
-    };
+    const command = error.kind === 'denied' ? 'sudo picket doctor' : 'journalctl -u picket -n 50';
+    return { ...about, text: error.summary, steps: [asStep(command, node)] };
   }
   const state = unit === undefined ? '' : ` (systemd: ${unit.state})`;
   const first = isBlocked ? ', and does not start before the above is mended' : '';

@@ -9,14 +9,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { clusterFindings, clusterWell } from '#src/views/doctor/cluster.ts';
-import {
-  asStep,
-  type Finding,
-  firstSentence,
-  type Report,
-  sorted,
-  type Well,
-} from '#src/views/doctor/finding.ts';
+import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
 import { guestFindings, guestsWell } from '#src/views/doctor/guests.ts';
 import { hostFindings, nodeFindings, nodesWell } from '#src/views/doctor/nodes.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
@@ -118,7 +111,7 @@ function silentGuests({ kind, message }: ControlError, node: string): Finding {
 
 /** The daemon tells its status, but not how the nodes are. */
 async function unseen(
-  { kind, problem, message }: ControlError,
+  { kind, problem, summary }: ControlError,
   { node }: StatusDocument,
   now: Millis,
 ): Promise<readonly Finding[]> {
@@ -130,7 +123,7 @@ async function unseen(
   const isOld = problem?.['status'] === 404;
   const text = isOld
     ? `picketd on ${node} is older than this command: it can't tell how the hosts are`
-    : firstSentence(message);
+    : summary;
   const steps = [asStep(isOld ? 'picket restart-daemon' : 'journalctl -u picket -n 50', node)];
   const here = hostFindings(node, await hostHere(createFiles()), now);
   return [{ ...about, severity: isOld ? 'warning' : 'error', text, steps }, ...here];

@@ -5,6 +5,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { PATH_LINE } from '#src/apps/setup/look.ts';
 import { offersOf } from '#src/apps/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { addToRm } from '#src/config/add-guest.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -131,7 +132,9 @@ async function tellWhatLacks(
   for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
     for (const problem of problems ?? []) {
       // Units that systemd starts are taken care of.
-      if (!problem.path.includes(`/service[${name}]`) || / is enabled: /.test(problem.message)) continue;
+      const { area, code, message, path } = problem;
+      const isEnabled = area === undefined ? legacy.isEnabledUnit(message) : code === 'unit-enabled';
+      if (isEnabled || !path.includes(`/service[${name}]`)) continue;
       if (problem.severity === 'error')
         throw new CliError(`${name} can't run so on ${node}: ${oneLine(formatProblem(problem))}`);
       say(`${node}: ${oneLine(formatProblem(problem))}`);

@@ -88,7 +88,7 @@ function servicePart({ id, tone, state, owner, why, percent }, open) {
       { onclick: () => open.about(id), title: isCalm ? `${id} is started` : '' },
       h('span', { class: 'id' }, h('small', null, `${kind}:`), name),
       isCalm ? h('span', { class: 'unseen' }, state) : h('span', { class: `state ${tone}` }, state),
-      owner.includes('>') && h('span', null, owner),
+      percent !== undefined && h('span', null, owner),
       why === '' || isCalm ? null : h('span', { class: 'why' }, why),
       percent === undefined
         ? null

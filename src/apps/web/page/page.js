@@ -123,8 +123,5 @@ export function spokenOf(live, connected) {
   if (!connected) return 'No connection';
   if (live?.problem) return 'picketd does not answer';
   if (!live?.view) return '';
-  return `${live.view.verdict}: ${live.view.reasons[0] ?? ''}`.replaceAll(
-    / \([^)]* ago\)|\d\d:\d\d:\d\d/g,
-    '',
-  );
+  return `${live.view.verdict}: ${live.view.reasons[0] ?? ''}`.replaceAll(/ \([^)]*\)|\d\d:\d\d:\d\d/g, '');
 }
