@@ -1,4 +1,5 @@
 /** The environment in which agents run programs: nothing is inherited from the daemon. */
+import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 
 /** A path that finds system programs, plain messages, and who asks. */
@@ -11,4 +12,14 @@ export function agentEnvironment(operation: Operation): Readonly<Record<string, 
     PICKET_SERVICE: operation.service,
     PICKET_RESOURCE: operation.resource.name,
   };
+}
+
+/** Runs a program with the environment, timeout and cancellation of the operation. */
+export function runProgram(
+  operation: Operation,
+  file: string,
+  args: readonly string[],
+): Promise<CommandOutcome> {
+  const { ports, timeout, started, cancel } = operation;
+  return ports.commands.run({ file, args, env: agentEnvironment(operation), timeout, started }, cancel);
 }

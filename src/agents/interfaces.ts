@@ -1,7 +1,8 @@
 /** The network interfaces of this host and the addresses on them, as `ip -json address` lists them: ip-address(8). */
 import { canonicalIp } from '#src/config/address.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Operation } from './agent.ts';
-import { agentEnvironment } from './environment.ts';
+import { runProgram } from './environment.ts';
 
 export interface Interface {
   readonly name: string;
@@ -29,21 +30,10 @@ export async function readInterfaces(
   return found.length === 0 ? undefined : found;
 }
 
-/** The program `ip`, ip(8). */
 export function runIp(operation: Operation, args: readonly string[], namespace?: string) {
-  return operation.ports.commands.run(
-    {
-      file: 'ip',
-      args: namespace === undefined ? args : ['-netns', namespace, ...args],
-      env: agentEnvironment(operation),
-      timeout: operation.timeout,
-      started: operation.started,
-    },
-    operation.cancel,
-  );
+  return runProgram(operation, 'ip', namespace === undefined ? args : ['-netns', namespace, ...args]);
 }
 
-/** Interfaces in the output of `ip`; none when the text is something else. */
 export function parseInterfaces(json: string): readonly Interface[] {
   return listOf(json).flatMap((each) => {
     const { ifname, flags, addr_info: addresses } = each as Record<string, unknown>;
@@ -66,10 +56,6 @@ function addressOf(entry: unknown): InterfaceAddress | undefined {
 }
 
 function listOf(json: string): readonly object[] {
-  try {
-    const parsed: unknown = JSON.parse(json);
-    return Array.isArray(parsed) ? parsed.filter((each) => typeof each === 'object' && each !== null) : [];
-  } catch {
-    return [];
-  }
+  const parsed = parseJson(json);
+  return Array.isArray(parsed) ? parsed.filter((each) => typeof each === 'object' && each !== null) : [];
 }

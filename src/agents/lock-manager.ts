@@ -1,7 +1,7 @@
 /** Agents of what has locks in the kernel's lock manager, which either Picket's daemon leads on this host, or dlm_controld. */
 import { LED_BY_OTHERS, type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation } from './agent.ts';
-import { agentEnvironment } from './environment.ts';
+import { runProgram } from './environment.ts';
 
 /** Addresses of all nodes that the kernel knows, its own first of all. */
 const ADDRESSES = '/sys/kernel/config/dlm/cluster/comms';
@@ -13,9 +13,7 @@ const UNDETERMINED =
 
 /** Whether dlm_controld leads the lock manager on this host instead of Picket; undefined if the check itself failed. */
 export async function isLedByOthers(operation: Operation): Promise<boolean | undefined> {
-  const { ports, timeout, started, cancel } = operation;
-  const command = { file: 'sh', args: ['-c', LED_BY_OTHERS], env: agentEnvironment(operation) };
-  const outcome = await ports.commands.run({ ...command, timeout, started }, cancel);
+  const outcome = await runProgram(operation, 'sh', ['-c', LED_BY_OTHERS]);
   return outcome.kind === 'exited' ? outcome.code === 0 : undefined;
 }
 

@@ -1,10 +1,21 @@
 /** The `ocf` type: any OCF resource agent (resource-agents, drbd-utils, one's own), called as Pacemaker calls it. */
+
+import { SaxesParser } from 'saxes';
+import { parseDuration } from '#src/config/duration.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
-import type { Agent, AgentTiming, AttributeSpec, Operation, OperationResult } from './agent.ts';
+import type {
+  Agent,
+  AgentTiming,
+  AttributeSpec,
+  MonitorResult,
+  Operation,
+  OperationResult,
+  Unable,
+} from './agent.ts';
+import { lastLine } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
-import { timingFromMetadata } from './ocf-metadata.ts';
-import { monitorResult, operationResult } from './ocf-result.ts';
+import { explainOutcome, resultOf } from './outcome-messages.ts';
 
 const OCF_ROOT = '/usr/lib/ocf';
 const METADATA_TIMEOUT_MS = 10_000;
@@ -25,6 +36,34 @@ const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute('provider', 'Folder of the agent below /usr/lib/ocf/resource.d.', 'heartbeat'),
   attribute('class', 'ocf; nothing else is known.', 'ocf'),
 ];
+
+const NOT_INSTALLED = 5;
+const NOT_RUNNING = 7;
+const RUNNING_PROMOTED = 8;
+const FAILED_PROMOTED = 9;
+const DEGRADED = 190;
+const DEGRADED_PROMOTED = 191;
+
+const UNABLE: readonly Unable[] = [2, 4, 5, 6];
+
+const MEANINGS: Readonly<Record<number, string>> = {
+  1: 'failed',
+  2: 'an attribute is wrong',
+  3: 'the agent does not know this action',
+  4: 'not enough permissions',
+  5: 'a program it needs is not installed',
+  6: 'not configured',
+  7: 'not running',
+  8: 'running promoted',
+  9: 'failed while promoted',
+};
+
+const REASON = 'ocf-exit-reason:';
+
+type ActionAttributes = Readonly<Record<string, string>>;
+
+const DEFAULT_INTERVAL_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 20_000;
 
 /** `root` holds resource.d. The agents' meta-data is read once per daemon. */
 export function createOcfAgent(root: string = OCF_ROOT): Agent {
@@ -186,4 +225,106 @@ export function originOf(provider: string, path: string): string {
 
 function attribute(name: string, doc: string, fallback: string | undefined): AttributeSpec {
   return { name, type: 'string', required: false, default: fallback, unique: false, secret: false, doc };
+}
+
+// Turns what an OCF agent answered into results. Exit codes: OCF RA API 1.1, section "Exit status codes".
+
+/** For start and stop: only exit code 0 is a success. */
+function operationResult(agent: string, outcome: CommandOutcome, timeout: Millis): OperationResult {
+  const result = resultOf(outcome, () => explain(agent, outcome, timeout));
+  const unable = outcome.kind === 'exited' ? UNABLE.find((code) => code === outcome.code) : undefined;
+  return result.ok || unable === undefined ? result : { ...result, unable };
+}
+
+/** A monitor that gave no verdict (killed, timed out, not started, no such action) leaves the state unknown. */
+function monitorResult(agent: string, outcome: CommandOutcome, timeout: Millis): MonitorResult {
+  const reason = explain(agent, outcome, timeout);
+  if (outcome.kind !== 'exited') return { status: 'unknown', reason };
+  switch (outcome.code) {
+    case 0:
+    case RUNNING_PROMOTED:
+      return { status: 'running', reason: '' };
+    case NOT_RUNNING:
+      return { status: 'not-running', reason: said(outcome.stderr) };
+    case 1:
+    case FAILED_PROMOTED:
+      return { status: 'failed', reason };
+    case DEGRADED:
+    case DEGRADED_PROMOTED:
+      return { status: 'degraded', reason: said(outcome.stderr) || 'degraded' };
+    case NOT_INSTALLED:
+      return { status: 'unknown', reason, notInstalled: true };
+    default:
+      return { status: 'unknown', reason };
+  }
+}
+
+function explain(agent: string, outcome: CommandOutcome, timeout: Millis): string {
+  return explainOutcome(agent, outcome, timeout, ({ code, stderr }) => {
+    const meaning = MEANINGS[code];
+    const words = said(stderr);
+    const both = words && meaning ? `: ${meaning}` : '';
+    return `${agent}: ${words || meaning || 'no reason given'} (exit code ${code}${both})`;
+  });
+}
+
+/** The agent's last `ocf-exit-reason:`, else the last line of its standard error. */
+function said(stderr: string): string {
+  const reason = stderr
+    .split('\n')
+    .findLast((line) => line.startsWith(REASON) && line.length > REASON.length);
+  return lastLine(reason === undefined ? stderr : reason.slice(REASON.length));
+}
+
+/**
+ * Timing that an OCF resource agent gives in its `meta-data`, read leniently. Format: OCF RA API 1.1. Undefined when the
+ * text is no meta-data. The depths above 0 have the interval 0 (never by themselves): they may be costly or write to the
+ * disk, so they run only when the configuration asks for them.
+ */
+export function timingFromMetadata(xml: string, fallback: AgentTiming): AgentTiming | undefined {
+  const actions = actionsOf(xml);
+  if (actions === undefined) return undefined;
+  const timeout = (name: string, otherwise: Millis): Millis =>
+    time(actions.find((action) => action['name'] === name)?.['timeout']) || otherwise;
+  const monitors = actions
+    .filter((action) => (action['name'] === 'monitor' || action['name'] === 'status') && !forPromoted(action))
+    .map((action) => {
+      const depth = Math.max(0, Number.parseInt(action['depth'] ?? '0', 10) || 0);
+      const interval = depth > 0 ? 0 : time(action['interval']) || DEFAULT_INTERVAL_MS;
+      return { depth, interval, timeout: time(action['timeout']) || DEFAULT_TIMEOUT_MS };
+    });
+  const known = monitors.filter(
+    (monitor, at) => monitors.findIndex(({ depth }) => depth === monitor.depth) === at,
+  );
+  return {
+    startTimeout: timeout('start', fallback.startTimeout),
+    stopTimeout: timeout('stop', fallback.stopTimeout),
+    monitors: known.some(({ depth }) => depth === 0) ? known : [...fallback.monitors, ...known],
+  };
+}
+
+/** Monitors of a promoted clone have another interval; Picket runs no promoted resources by way of this type. */
+function forPromoted(action: ActionAttributes): boolean {
+  return action['role'] === 'Master' || action['role'] === 'Promoted';
+}
+
+/** 0 when absent or no time. */
+function time(text: string | undefined): Millis {
+  return text === undefined ? 0 : (parseDuration(text.trim(), 'rgmanager') ?? 0);
+}
+
+function actionsOf(xml: string): readonly ActionAttributes[] | undefined {
+  const actions: ActionAttributes[] = [];
+  let isAgent = false;
+  let broken = false;
+  const parser = new SaxesParser();
+  parser.on('error', () => {
+    broken = true;
+  });
+  parser.on('opentag', (tag) => {
+    if (tag.name === 'resource-agent') isAgent = true;
+    if (tag.name === 'action') actions.push({ ...tag.attributes });
+  });
+  parser.write(xml).close();
+  return isAgent && !broken ? actions : undefined;
 }

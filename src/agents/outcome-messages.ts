@@ -42,11 +42,15 @@ export async function failedByHost(work: () => Promise<OperationResult>): Promis
   try {
     return await work();
   } catch (error) {
-    if (error instanceof HostError) return { ok: false, reason: error.message, timedOut: false };
+    if (error instanceof HostError) return failed(error.message);
     throw error;
   }
 }
 
 function explainExit(what: string, outcome: Exited): string {
   return `${what}: ${lastOutput(outcome) || 'no reason given'} (exit code ${outcome.code})`;
+}
+
+export function failed(reason: string): OperationResult {
+  return { ok: false, reason, timedOut: false };
 }

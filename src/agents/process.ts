@@ -3,7 +3,7 @@
  * runs in its own process group and outlives the daemon; stopped means that nobody of the group is left.
  */
 
-import { type Clock, errorMessage, HostError, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
+import { type Clock, errorMessage, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -13,6 +13,7 @@ import type {
   OperationResult,
 } from './agent.ts';
 import { durationOf, durationText } from './attributes.ts';
+import { failed, failedByHost } from './outcome-messages.ts';
 import { CHECK_TIMEOUT_MS, processEnvironment, runCheck, untilHealthy } from './process-check.ts';
 import { lastOutput, logPath, type ProcessLog, prepareLog } from './process-log.ts';
 import { processFolder, readRecord, recordedCommand, recordPath } from './process-record.ts';
@@ -31,7 +32,6 @@ const TIMING: AgentTiming = {
   monitors: [{ depth: 0, interval: 5_000, timeout: CHECK_TIMEOUT_MS }],
 };
 
-/** A program that this daemon started itself. */
 interface Child {
   /** How the program ended, in words; undefined while it runs. */
   ended: string | undefined;
@@ -49,8 +49,8 @@ export function createProcessAgent(): Agent {
     attributes: PROCESS_ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
-    start: (operation) => reporting(() => start(operation, children)),
-    stop: (operation) => reporting(() => stop(operation, children)),
+    start: (operation) => failedByHost(() => start(operation, children)),
+    stop: (operation) => failedByHost(() => stop(operation, children)),
     monitor: (operation) => monitor(operation, children),
     watch: (operation, changed) => watch(children.get(recordPath(operation)), changed),
     timingOf: async (operation) => timingOf(operation),
@@ -187,19 +187,6 @@ function timingOf(operation: Operation): AgentTiming {
   };
 }
 
-async function reporting(work: () => Promise<OperationResult>): Promise<OperationResult> {
-  try {
-    return await work();
-  } catch (error) {
-    if (error instanceof HostError) return failed(error.message);
-    throw error;
-  }
-}
-
-function failed(reason: string): OperationResult {
-  return { ok: false, reason, timedOut: false };
-}
-
 /** Asks `holds` at growing intervals (10 .. 200 ms) until it is true; false when `within` ms passed first. */
 async function becomes(clock: Clock, within: Millis, holds: () => boolean): Promise<boolean> {
   const end = clock.now() + within;
@@ -211,7 +198,6 @@ async function becomes(clock: Clock, within: Millis, holds: () => boolean): Prom
   }
 }
 
-/** Attributes of a `<process>` element, for the configuration check and the reference. */
 const PROCESS_ATTRIBUTES: readonly AttributeSpec[] = [
   spec('command', 'string', 'A line for /bin/sh. What it runs must stay in the foreground.', {
     required: true,

@@ -11,7 +11,7 @@ import type {
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
 import { attribute, needless } from './mapped/attribute-kinds.ts';
-import { explainOutcome, failedByHost, resultOf } from './outcome-messages.ts';
+import { explainOutcome, failed, failedByHost, resultOf } from './outcome-messages.ts';
 import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
 import { callSystemctl } from './systemctl.ts';
 import { permitStart, revokePermit, updatePermit } from './unit-permit.ts';
@@ -83,11 +83,7 @@ async function stop(operation: Operation): Promise<OperationResult> {
   if (file === undefined) {
     const begun = (await files.stat(markOf(operation))) !== undefined;
     if (!begun) return { ok: true };
-    return {
-      ok: false,
-      reason: `${fileOf(operation)} is gone, so what it started can't be stopped`,
-      timedOut: false,
-    };
+    return failed(`${fileOf(operation)} is gone, so what it started can't be stopped`);
   }
   if (unit !== undefined) await stopAtOnce(operation, unit);
   const outcome = await call(operation, 'stop');

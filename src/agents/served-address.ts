@@ -5,20 +5,24 @@
  * host itself is neither given to a service nor taken away with one.
  */
 import { ADDRESS_AGENTS, canonicalIp } from '#src/config/address.ts';
+import { HostError } from '#src/host/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from './agent.ts';
 import { type Interface, type InterfaceAddress, readInterfaces, runIp } from './interfaces.ts';
-import { explainOutcome, failedByHost } from './outcome-messages.ts';
-import { forgetOwner, notedOwner, noteOwner, ownerOf, type Place } from './whose-address.ts';
+import { explainOutcome, failed, failedByHost } from './outcome-messages.ts';
 
-/** Address that a resource hands to its agent, with the parameters that matter here. */
 interface Served {
   readonly ip: string;
-  /** The interface that the resource names. */
   readonly nic: string | undefined;
   readonly namespace: string | undefined;
 }
 
-/** The `ocf` agent with these additions; resources of agents that handle no address are left as they are. */
+interface Place extends InterfaceAddress {
+  readonly on: Interface;
+}
+
+/** `host`: the address was there before the start, which has left it alone. */
+type Owner = 'service' | 'host';
+
 export function provingAddresses(ocf: Agent): Agent {
   return {
     ...ocf,
@@ -172,6 +176,43 @@ async function spareOthers(operation: Operation, served: Served, places: readonl
   }
 }
 
-function failed(reason: string): OperationResult {
-  return { ok: false, reason, timedOut: false };
+function pathOf(operation: Operation, ip: string): string {
+  return `${operation.runFolder}/addresses/${ip}`;
+}
+
+// * Decides whether an address on this host is the service's or the host's own: without its own, the host would be cut off
+// from that network. A start notes in the run folder which address it adds; without a note, the kernel's data decides.
+
+/** Rejects with HostError. */
+async function noteOwner(operation: Operation, ip: string, owner: Owner): Promise<void> {
+  const { files } = operation.ports;
+  await files.makeFolder(`${operation.runFolder}/addresses`, 0o755);
+  await files.writeDurably(pathOf(operation, ip), new TextEncoder().encode(`${owner}\n`), 0o644);
+}
+
+async function notedOwner(operation: Operation, ip: string): Promise<Owner | undefined> {
+  const bytes = await operation.ports.files.read(pathOf(operation, ip)).catch(unreadable);
+  const text = new TextDecoder().decode(bytes).trim();
+  return text === 'service' || text === 'host' ? text : undefined;
+}
+
+/** Removes the note of an address that is gone from here. One that stays only means that the next start may go on. */
+async function forgetOwner(operation: Operation, ip: string): Promise<void> {
+  await operation.ports.files.remove(pathOf(operation, ip)).catch(unreadable);
+}
+
+function unreadable(error: unknown): undefined {
+  if (!(error instanceof HostError)) throw error;
+}
+
+function ownerOf(place: Place, noted: Owner | undefined, { unnoted }: Pick<Operation, 'unnoted'>): Owner {
+  return noted ?? (unnoted !== true && isNetworks(place) ? 'host' : 'service');
+}
+
+/** Whether the interface is in its network by this address: a service's is added to a network that the host is in. */
+function isNetworks({ ip, length, secondary, on }: Place): boolean {
+  if (!ip.includes(':')) return !secondary && length < 32;
+  // IPv6 has no order among addresses.
+  const others = on.addresses.filter((one) => one.ip.includes(':') && !/^fe[89ab]/.test(one.ip));
+  return others.length === 1 && length < 128;
 }

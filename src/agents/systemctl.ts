@@ -2,21 +2,12 @@
 import { shortened } from '#src/config/harmless.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
-import { agentEnvironment } from './environment.ts';
+import { runProgram } from './environment.ts';
 import { explainOutcome } from './outcome-messages.ts';
 
 /** Never rejects. Cut short by the operation's deadline and cancellation; a job of systemd's goes on all the same. */
 export function callSystemctl(operation: Operation, args: readonly string[]): Promise<CommandOutcome> {
-  return operation.ports.commands.run(
-    {
-      file: 'systemctl',
-      args: ['--no-pager', '--no-ask-password', ...args],
-      env: agentEnvironment(operation),
-      timeout: operation.timeout,
-      started: operation.started,
-    },
-    operation.cancel,
-  );
+  return runProgram(operation, 'systemctl', ['--no-pager', '--no-ask-password', ...args]);
 }
 
 /** Why a call was no success, in one line: systemctl's last one only says where to read more. */

@@ -9,13 +9,12 @@ import type {
   OperationResult,
 } from './agent.ts';
 import { attribute } from './mapped/attribute-kinds.ts';
-import { failedByHost } from './outcome-messages.ts';
+import { failed, failedByHost } from './outcome-messages.ts';
 import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 import { judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
 import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
-/** Timing of units without a limit of their own. */
 const TIMING: AgentTiming = {
   startTimeout: 100_000,
   stopTimeout: 100_000,
@@ -32,7 +31,6 @@ const ATTRIBUTES: readonly AttributeSpec[] = [
   }),
 ];
 
-/** `unitOf` names the unit of a resource. */
 export function createSystemdAgent(unitOf: (resource: Operation['resource']) => string = ownUnit): Agent {
   return {
     type: 'systemd',
@@ -167,8 +165,4 @@ function fullName(unit: string): string {
   return /\.(?:service|socket|timer|target|path|mount|automount|swap|slice|scope)$/.test(unit)
     ? unit
     : `${unit}.service`;
-}
-
-function failed(reason: string): OperationResult {
-  return { ok: false, reason, timedOut: false };
 }

@@ -1,14 +1,12 @@
 /** Errors of calls to picketd, with messages that name the place and the way out. */
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 
 export type ControlErrorKind =
-  /** Nobody listens at the socket. */
   | 'no-daemon'
   | 'denied'
   | 'timeout'
-  /** The daemon went away before it answered. */
   | 'gone'
   /** The daemon refused the request: `problem` holds its document. */
   | 'refused'
@@ -89,7 +87,7 @@ export function asControlError(error: unknown, socketPath: string, daemon = 'pic
       }
       return new ControlError(
         'protocol',
-        `what answered at ${socketPath} is not ${daemon} (${messageOf(error)})`,
+        `what answered at ${socketPath} is not ${daemon} (${errorMessage(error)})`,
       );
   }
 }
@@ -98,8 +96,4 @@ function codeOf(error: unknown): string | undefined {
   const code =
     typeof error === 'object' && error !== null ? (error as { readonly code?: unknown }).code : undefined;
   return typeof code === 'string' ? code : undefined;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

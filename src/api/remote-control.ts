@@ -8,7 +8,6 @@ import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
 import { ProblemError, problem } from './problem.ts';
-import { createTurns } from './turns.ts';
 
 type Question = readonly [operation: string, args: readonly unknown[]];
 
@@ -24,7 +23,6 @@ type Told =
 
 const FOR_EVERYONE = OPERATIONS.filter(({ access }) => access === 'everyone');
 
-/** Most questions in progress at once; a reader asks one at a time. */
 const MOST_QUESTIONS = 1_000;
 
 /** Time for which events are gathered: waking the other thread for each one would delay the failover that they tell of. */
@@ -33,7 +31,6 @@ const GATHER_MS: Millis = 20;
 /** See src/host/thread-channel.ts. */
 interface Channel {
   readonly send: (message: unknown) => void;
-  /** Calls `listener` for every message of the other thread. */
   readonly receive: (listener: (message: unknown) => void) => void;
 }
 
@@ -81,7 +78,6 @@ function answerTo(control: ReadControl, [name, args]: Question): unknown {
   return invoke(control, name, args);
 }
 
-/** Asks the node in the other thread. */
 export function remoteControl(channel: Channel): ReadControl {
   const listeners = new Set<(event: ClusterEvent) => void>();
   const open = new Map<number, PromiseWithResolvers<unknown>>();
@@ -136,5 +132,29 @@ function shared<Asked, Answer>(ask: (question: Asked) => Promise<Answer>): typeo
     const answer = next.get(key) ?? begin(question, key);
     next.set(key, answer);
     return answer;
+  };
+}
+
+/**
+ * Answers questions in turns on the daemon's thread: after each the thread is free for as long as that one took, so that
+ * heartbeats leave in time however many ask. Calls each `work` once, in the order they came; never within the call
+ * itself.
+ */
+function createTurns(clock: Clock): (work: () => void) => void {
+  const waiting: (() => void)[] = [];
+  let busy = false;
+  const next = (): void => {
+    const work = waiting.shift();
+    busy = work !== undefined;
+    if (work === undefined) return;
+    const began = clock.now();
+    work();
+    clock.after(clock.now() - began, next);
+  };
+  return (work) => {
+    waiting.push(work);
+    if (busy) return;
+    busy = true;
+    clock.after(0, next);
   };
 }

@@ -9,6 +9,7 @@ import {
 } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isMemberQuestion, type MemberQuestion } from '#src/cluster/base/member-questions.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import { isGuestKey } from '#src/cluster/ledger/guest-records.ts';
@@ -31,7 +32,6 @@ export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'
   readonly command: (name: string, argument: unknown) => Promise<CommandResult>;
   /** Answers a question that is for this node whether or not it coordinates. */
   readonly answer: (question: MemberQuestion, argument: unknown) => Promise<object>;
-  /** Answers another member's question about the configuration. */
   readonly configure: (from: Member, request: Extract<Request, { type: 'configure' }>) => Promise<object>;
   /** Fences a lost node for a coordinator that can't do it itself; see FenceHelper. */
   readonly fence: (from: Member, order: FenceOrder) => Promise<Reply>;
@@ -91,7 +91,6 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     return view?.members.find((member) => member.id === view.epoch.proposer);
   }
 
-  /** Sends a request: the reply, or why there is none. */
   async function ask(to: Member, request: Request, timeout: Millis): Promise<Reply | Error> {
     try {
       return await deps.membership().request(to, request, timeout);
@@ -107,8 +106,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
 
   async function carryOut(command: string, argument: string): Promise<object> {
     if (isMemberQuestion(command)) return deps.answer(command, JSON.parse(argument));
-    if (deps.coordinator() === undefined)
-      return { code: 'AGAIN', message: 'the coordinator changed; try again', owner: null };
+    if (deps.coordinator() === undefined) return result('AGAIN', 'the coordinator changed; try again');
     // Only members hold the key, and they forward what their own control API has checked.
     return deps.command(command, JSON.parse(argument));
   }
@@ -168,35 +166,25 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     async forward(command, argument) {
       const coordinator = coordinatorMember();
       if (coordinator === undefined) {
-        return { code: 'QUORUM', message: 'this node is in no view yet: see picket status', owner: null };
+        return result('QUORUM', 'this node is in no view yet: see picket status');
       }
       const request = { type: 'forward', command, argument: JSON.stringify(argument) } as const;
       const reply = await ask(coordinator, request, FORWARD_MS);
       if (reply instanceof Error) {
-        return {
-          code: 'AGAIN',
-          message: `the coordinator could not be asked: ${reply.message}`,
-          owner: null,
-        };
+        return result('AGAIN', `the coordinator could not be asked: ${reply.message}`);
       }
       if (reply.type === 'forwarded') return JSON.parse(reply.result) as CommandResult;
-      return { code: 'AGAIN', message: `the coordinator answered ${reply.type}; try again`, owner: null };
+      return result('AGAIN', `the coordinator answered ${reply.type}; try again`);
     },
     async ask(to, question, argument, timeout) {
       const request = { type: 'forward', command: question, argument: JSON.stringify(argument) } as const;
-      const reply = await ask(to, request, timeout);
-      if (reply instanceof Error) return reply;
-      if (reply.type === 'forwarded') return JSON.parse(reply.result) as unknown;
-      return new Error(reply.type === 'refused' ? reply.reason : `it answered ${reply.type}`);
+      return readAnswer(await ask(to, request, timeout));
     },
     async configure(to, step, argument, timeout) {
       const epoch = deps.membership().agreement.activeView?.epoch;
       if (epoch === undefined) return new Error('this node is in no view');
       const request = { type: 'configure', epoch, step, argument: JSON.stringify(argument) } as const;
-      const reply = await ask(to, request, timeout);
-      if (reply instanceof Error) return reply;
-      if (reply.type === 'forwarded') return JSON.parse(reply.result) as unknown;
-      return new Error(reply.type === 'refused' ? reply.reason : `it answered ${reply.type}`);
+      return readAnswer(await ask(to, request, timeout));
     },
     async echoAge({ epoch }, member, node) {
       const request = { type: 'silence', epoch, node } as const;
@@ -234,4 +222,10 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
 
 function refuse(reason: string): Reply {
   return { type: 'refused', reason, promised: 0 };
+}
+
+function readAnswer(reply: Reply | Error): unknown {
+  if (reply instanceof Error) return reply;
+  if (reply.type === 'forwarded') return JSON.parse(reply.result);
+  return new Error(reply.type === 'refused' ? reply.reason : `it answered ${reply.type}`);
 }

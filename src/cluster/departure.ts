@@ -7,7 +7,6 @@ import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { nameOfNode } from '#src/config/node-names.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -16,7 +15,7 @@ import { stopWaves } from '#src/resources/rules/dependents.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 
 export interface DepartureDeps
-  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'nextChange'> {
+  extends Pick<NodeContext, 'nodeName' | 'clock' | 'log' | 'config' | 'membership' | 'nextChange'> {
   readonly self: NodeId;
   readonly coordinator: () => Coordinator | undefined;
   readonly local: LocalServices;
@@ -28,7 +27,6 @@ export interface DepartureDeps
 }
 
 export interface Departure {
-  /** Whether this node is leaving. */
   readonly leaving: boolean;
   /** Leaves the cluster. Resolves with the reason when something could not be stopped (S7): then the node stays. */
   leave(): Promise<string | undefined>;
@@ -36,9 +34,7 @@ export interface Departure {
   leaveAtLast(stays: (why: string) => void): Promise<void>;
   /** Whether this node stays for now, and leaves as soon as it can. */
   readonly postponed: boolean;
-  /** Waits of this node and others before they leave. */
   waits(): readonly Condition[];
-  /** Members that are leaving. */
   leavers(): ReadonlySet<NodeId>;
   /** Members that stay for now, and leave as soon as they can. */
   wouldLeave(): ReadonlySet<NodeId>;
@@ -64,10 +60,6 @@ export function createDeparture(deps: DepartureDeps): Departure {
 
   function stuck(): readonly Stuck[] {
     return stuckOn(deps.self, deps.membership().agreement.ledger, deps.config());
-  }
-
-  function nameOf(node: NodeId): string {
-    return nameOfNode(deps.config().nodes, node);
   }
 
   /** Stops what runs here, as there is nobody to hand over to and nobody to tell. */
@@ -239,7 +231,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
         const isSelf = node === deps.self;
         // Without a view, what is known of other nodes may be long over.
         if (!isSelf && activeView === undefined) return [];
-        const name = isSelf ? 'this node' : nameOf(node);
+        const name = isSelf ? 'this node' : deps.nodeName(node);
         const leaver = { node, name, since: from, postponed: later.has(node), why: isSelf ? kept : '' };
         return leaverWaits(leaver, ledger, deps.config());
       });

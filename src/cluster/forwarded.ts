@@ -2,6 +2,7 @@
 import { invoke } from '#src/api/operation.ts';
 import { type ClusterControl, OPERATIONS } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { DirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import type { RebootStep } from '#src/cluster/commands/reboot-commands.ts';
 import type { DrbdClaim } from '#src/cluster/drbd/claims.ts';
@@ -25,16 +26,12 @@ export function runForwarded(
   }
   const operation = OPERATIONS.find(({ forward }) => forward === name);
   if (operation === undefined)
-    return Promise.resolve({
-      code: 'INVAL',
-      message: `the coordinator does not know "${name}"`,
-      owner: null,
-    });
-  const result = invoke(
+    return Promise.resolve(result('INVAL', `the coordinator does not know "${name}"`));
+  const done = invoke(
     control,
     operation.name,
     operation.toArgs(argument as object),
   ) as Promise<CommandResult>;
   // Members expect an owner in every result, and that of a push has none.
-  return name === 'config-push' ? result.then((pushed) => ({ ...pushed, owner: null })) : result;
+  return name === 'config-push' ? done.then((pushed) => ({ ...pushed, owner: null })) : done;
 }

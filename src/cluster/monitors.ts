@@ -32,13 +32,7 @@ import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-war
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
 import { standstills } from '#src/cluster/health/standing.ts';
 import { createHealthWatch, type HealthWatchDeps } from '#src/cluster/health/watch.ts';
-import {
-  deviceFaults,
-  devicesKey,
-  devicesRecord,
-  sameFaults,
-  slowDevice,
-} from '#src/cluster/ledger/device-records.ts';
+import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { isToldNow, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
@@ -48,6 +42,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-look.ts';
+import { sameJson } from '#src/host/json.ts';
 import type { Files, Kernel } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -59,7 +54,6 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly self: NodeId;
   readonly catalog: AgentCatalog;
   readonly boot: string;
-  /** Whether the active view of this node has a majority. */
   readonly quorate: () => boolean;
   readonly runFolder: string;
   readonly ports: {
@@ -80,16 +74,13 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
 
 export interface Watches extends Pick<DeviceWatch, 'stop'> {
   start(): void;
-  /** Applies a reloaded cluster.xml. */
   reloaded(): void;
-  /** Call it when the ledger or the view has changed. */
   follow(): void;
   peerChanged(change: PeerChange): void;
   /** Call it when something else speaks against services here than before. */
   readinessChanged(): void;
   /** Standing warnings, without those about fence devices. */
   warnings(): readonly Condition[];
-  /** See OwnWarnings. */
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly devices: OwnDevices;
   readonly tests: FenceTests;
@@ -106,14 +97,14 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
 }
 
 export function createWatches(deps: WatchesDeps): Watches {
-  const { self, config, nodeName, emit, ports } = deps;
+  const { self, config, membership, nodeName, emit, ports } = deps;
   const { clock } = ports;
   const tell: HealthWatchDeps['tell'] = (report) => deps.rpc().tell(report);
   const lost = new Set<NodeId>();
   const isNews = createPeerNews(() => config().heartbeat.warntime);
   const tests = createFenceTests({ ...deps, emit, tried: (...found) => devices.tried(...found) });
-  const ledger = (): Ledger => deps.membership().agreement.ledger;
-  const epoch = (): Epoch | undefined => deps.membership().agreement.activeView?.epoch;
+  const ledger = (): Ledger => membership().agreement.ledger;
+  const epoch = (): Epoch | undefined => membership().agreement.activeView?.epoch;
   const devices = createDeviceWatch({
     self,
     config,
@@ -122,8 +113,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     emit,
     beingFenced: (node) => nodeRecord(ledger(), node).standing === 'lost',
     alive: (node) => {
-      const peer = deps
-        .membership()
+      const peer = membership()
         .peers()
         .find(({ id }) => id === node);
       if (peer?.state !== 'up' || peer.incarnation === undefined) return undefined;
@@ -142,7 +132,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       return faults && devicesRecord(faults, devices.slowMs());
     },
     isStored: ({ faults, slowMs = 0 }) =>
-      slowDevice(ledger(), self) === slowMs && sameFaults(faults, deviceFaults(ledger(), self)),
+      slowDevice(ledger(), self) === slowMs && sameJson(faults, deviceFaults(ledger(), self)),
   });
   const readiness = createPublisher({
     key: readinessKey(self),
@@ -161,7 +151,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     emit,
     ports,
     nodeName: nodeName(self),
-    isCoordinator: () => deps.membership().agreement.isCoordinator,
+    isCoordinator: () => membership().agreement.isCoordinator,
   });
   const carrier = (link: number): boolean | undefined => {
     const own = config().nodes.find(({ id }) => id === self)?.addresses[link];
@@ -172,11 +162,10 @@ export function createWatches(deps: WatchesDeps): Watches {
     links: () => config().heartbeat.links,
     // One whose daemon restarts is silent on all of them, and its wait says so.
     peers: () =>
-      deps
-        .membership()
+      membership()
         .peers()
-        .filter(({ id }) => deps.membership().held(id) === undefined),
-    unbound: () => deps.membership().unbound,
+        .filter(({ id }) => membership().held(id) === undefined),
+    unbound: () => membership().unbound,
     carrier,
     nodeName,
     address: (node, link) => config().nodes.find(({ id }) => id === node)?.addresses[link]?.ip ?? '',
@@ -185,7 +174,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     clock,
   });
 
-  const clocks = createClockWatch({ self, peers: () => deps.membership().peers(), nodeName, clock });
+  const clocks = createClockWatch({ self, peers: () => membership().peers(), nodeName, clock });
   const restarts = createRestartWatch(nodeName, clock);
   const own = createOwnWarnings({
     self,
@@ -195,11 +184,11 @@ export function createWatches(deps: WatchesDeps): Watches {
     clock,
     find: deps.ownWarnings,
     findMore: () => {
-      const { agreement } = deps.membership();
+      const { agreement } = membership();
       return unstoredWarnings({
         self,
         config: config(),
-        peers: deps.membership().peers(),
+        peers: membership().peers(),
         unstored: agreement.unstored(),
       });
     },
@@ -219,7 +208,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     emit,
   });
 
-  const confirmed = (): Promise<void> | undefined => deps.membership().stallCheck.confirmed();
+  const confirmed = (): Promise<void> | undefined => membership().stallCheck.confirmed();
   const unfence = createUnfenceController({
     nodeName: nodeName(self),
     boot: deps.boot,
@@ -238,7 +227,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const loops = createLoopGuard({ ...deps, emit, clock });
 
   const isHeard = (node: NodeId): boolean =>
-    (deps.membership().peer(node)?.silentFor ?? Infinity) < config().heartbeat.deadtime;
+    (membership().peer(node)?.silentFor ?? Infinity) < config().heartbeat.deadtime;
   const hosts = createHostWatch({
     self,
     config,
@@ -252,9 +241,9 @@ export function createWatches(deps: WatchesDeps): Watches {
     self,
     config,
     clock,
-    peer: (node) => deps.membership().peer(node),
+    peer: (node) => membership().peer(node),
     isSuspect: (node) =>
-      deps.membership().peer(node)?.state !== 'up' &&
+      membership().peer(node)?.state !== 'up' &&
       ['member', 'lost'].includes(nodeRecord(ledger(), node).standing),
     ping: hosts.ask,
     contradicted: devices.contradicted,
@@ -266,13 +255,13 @@ export function createWatches(deps: WatchesDeps): Watches {
     ledger,
     emit,
     clock,
-    decision: () => deps.membership().waiting.decision,
+    decision: () => membership().waiting.decision,
     minority() {
-      const { agreement, state } = deps.membership();
+      const { agreement, state } = membership();
       const isAlone = agreement.isCoordinator && state === 'member' && !deps.quorate();
       return isAlone ? agreement.activeView : undefined;
     },
-    wasLeaving: (node) => deps.membership().peer(node)?.heartbeat?.state === 'leaving',
+    wasLeaving: (node) => membership().peer(node)?.heartbeat?.state === 'leaving',
     isHeard,
     readPower: (node, cancel, doubted) => readPower(agents, node, cancel, doubted, liveness.of(node.id)),
     powerOn({ id, name, fence: methods }, method) {
@@ -298,13 +287,13 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   /** What the other members have found wrong with themselves. */
   function told(): readonly Condition[] {
-    const view = deps.membership().agreement.activeView;
+    const view = membership().agreement.activeView;
     return toldByOthers({ config: config(), self, view, ledger: ledger() });
   }
 
   /** Links on which this node hears nobody, whoever sends, and why. */
   function deafLinks(): ReadonlyMap<number, string> {
-    const { unbound } = deps.membership();
+    const { unbound } = membership();
     return new Map(
       config().heartbeat.links.flatMap((_, link) => {
         const why = unbound.get(link) ?? (carrier(link) === false ? 'no carrier' : undefined);
@@ -315,9 +304,9 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   /** Checks whether a peer could be fenced, while it is only late, or DRBD has lost it. */
   function checkDevices(peer: NodeId): void {
-    const { agreement } = deps.membership();
+    const { agreement } = membership();
     const view = agreement.activeView;
-    if (view === undefined || deps.membership().held(peer) !== undefined) return;
+    if (view === undefined || membership().held(peer) !== undefined) return;
     // The coordinator would use the devices, or its successor when it is the one that is late.
     if (!agreement.isCoordinator && view.epoch.proposer !== peer) return;
     // A BMC has few sessions: of the members only that one keeps any which is the first to propose the next view.
@@ -327,8 +316,8 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   function prepareFor(peer: NodeId): void {
     checkDevices(peer);
-    const view = deps.membership().agreement.activeView;
-    if (view === undefined || deps.membership().held(peer) !== undefined) return;
+    const view = membership().agreement.activeView;
+    if (view === undefined || membership().held(peer) !== undefined) return;
     liveness.watch(peer);
   }
 
@@ -379,12 +368,12 @@ export function createWatches(deps: WatchesDeps): Watches {
       deps.strays.follow();
     },
     peerChanged(change) {
-      const { stoodStill } = deps.membership();
+      const { stoodStill } = membership();
       const isRecent = (stoodStill?.ago ?? Infinity) < config().heartbeat.deadtime;
       const paused = isRecent ? stoodStill?.for : undefined;
-      if (isNews(change, deps.membership().peer(change.id)?.unheardFor))
+      if (isNews(change, membership().peer(change.id)?.unheardFor))
         emit(peerEvent(change, nodeName(change.id), nodeName(self), paused));
-      const incarnation = deps.membership().peer(change.id)?.incarnation;
+      const incarnation = membership().peer(change.id)?.incarnation;
       if (change.renewed && incarnation !== undefined) restarts.started(change.id, incarnation);
       if (change.to === 'late') prepareFor(change.id);
       if (change.to === 'up') devices.checkOpen(nodeName(change.id));
@@ -395,8 +384,8 @@ export function createWatches(deps: WatchesDeps): Watches {
       ...clocks.warnings(),
       ...standstills({
         self,
-        own: deps.membership().stoodStill,
-        peers: deps.membership().peers(),
+        own: membership().stoodStill,
+        peers: membership().peers(),
         names: nodeName,
         deadtime: config().heartbeat.deadtime,
         wall: clock.wall(),

@@ -21,11 +21,11 @@ const READ_WITHIN_MS: Millis = 5_000;
 export interface NodeDrbdParts
   extends Pick<
     DrbdControllerDeps,
-    'config' | 'membership' | 'operators' | 'forward' | 'fenceTimes' | 'clock' | 'log'
+    'config' | 'membership' | 'operators' | 'forward' | 'fenceTimes' | 'clock' | 'log' | 'emit'
   > {
   readonly node: Pick<
     NodeDeps,
-    'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runFolder' | 'events' | 'inSyncPath'
+    'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runFolder' | 'inSyncPath'
   >;
   readonly groundwork: Pick<Groundworks, 'known' | 'unready'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
@@ -66,6 +66,5 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     nextChange: parts.changeWithin,
     files: ports.files,
     runFolder,
-    emit: (event) => node.events.emit(event),
   });
 }

@@ -1,5 +1,6 @@
 /** Services of one node, as its daemon runs them: the engine of src/resources with this node's names and folders. */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
@@ -10,8 +11,6 @@ import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
-import { withoutOthersInstances } from '#src/resources/node/own-instances.ts';
-import type { NodeContext } from './base/context.ts';
 
 export function createNodeServices(
   { self, incarnation, config, ports, log, agents, runFolder }: NodeDeps,
@@ -55,4 +54,27 @@ export function createNodeServices(
     const only = activeConfig().services.find((service) => service.id === id)?.only;
     return only !== undefined && only !== self.id;
   });
+}
+
+/**
+ * Answers orders for the instances (`instances="all"`) of other nodes: they are stopped here, without a look.
+ * `isElsewhere`: the service can run only on another node.
+ */
+export function withoutOthersInstances(
+  local: LocalServices,
+  isElsewhere: (service: string) => boolean,
+): LocalServices {
+  const stopped = { state: 'stopped', reason: '' } as const;
+  const reason = 'this instance belongs to another node';
+  const refused = { ok: false, reason, dropped: false } as const;
+  return {
+    ...local,
+    start: async (id) => (isElsewhere(id) ? refused : local.start(id)),
+    stop: async (id) => (isElsewhere(id) ? { ok: true } : local.stop(id)),
+    probeAsOrdered: async (id) => (isElsewhere(id) ? stopped : local.probeAsOrdered(id)),
+    locate: async (id, target) => (isElsewhere(id) ? stopped : local.locate(id, target)),
+    probe: async (id) => (isElsewhere(id) ? stopped : local.probe(id)),
+    findStrays: async (id) => (isElsewhere(id) ? [] : local.findStrays(id)),
+    localState: (id) => (isElsewhere(id) ? 'stopped' : local.localState(id)),
+  };
 }

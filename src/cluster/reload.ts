@@ -5,16 +5,13 @@ import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import { nameOfNode } from '#src/config/node-names.ts';
 import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
-export interface MaintenanceDeps extends Pick<NodeContext, 'config' | 'membership' | 'nextChange'> {
+export interface MaintenanceDeps extends Pick<NodeContext, 'nodeName' | 'membership' | 'nextChange'> {
   readonly node: Pick<NodeDeps, 'self' | 'keys' | 'rereadKeys' | 'restart'>;
   readonly leaving: () => boolean;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'apply'>;
-  /** Takes up new keys. */
   readonly use: (keys: ClusterKeys) => void;
 }
 
@@ -25,11 +22,10 @@ export interface Maintenance {
 }
 
 export function createMaintenance(deps: MaintenanceDeps): Maintenance {
-  const { node, config, membership, leaving, configManager, nextChange, use } = deps;
+  const { node, nodeName, membership, leaving, configManager, nextChange, use } = deps;
   let keys = node.keys;
 
   function keyObjections(next: ClusterKeys): readonly string[] {
-    const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
     return rotationObjections(keys, next, keysOfPeers(membership(), nodeName));
   }
 

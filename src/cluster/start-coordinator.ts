@@ -24,23 +24,17 @@ import type { Merged } from './merge-reports.ts';
 import type { NodeParts } from './parts.ts';
 
 export interface ViewStart {
-  /** Merged reports from which the view was formed. */
   readonly merged: Merged;
   readonly ledgerBeforeDoubt: Ledger | undefined;
   /** Called when the ledger that all members have stored has changed. */
   readonly changed: () => void;
 }
 
-export interface Coordinating {
-  readonly coordinator: Coordinator;
-  readonly serviceCommands: CommandDispatcher;
-}
-
 export function coordinate(
   view: View,
   parts: NodeParts,
   { merged, ledgerBeforeDoubt, changed }: ViewStart,
-): Coordinating {
+): { readonly coordinator: Coordinator; readonly serviceCommands: CommandDispatcher } {
   const { membership, quorum, configManager, rpc, config } = parts;
   const self = parts.node.self.id;
   const { ports, log, catalog } = parts.node;

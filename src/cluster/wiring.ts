@@ -1,40 +1,44 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import { nameOfNode } from '#src/config/node-names.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
-import { Membership } from '#src/membership/membership.ts';
-import type { MembershipDelegate } from '#src/membership/membership-types.ts';
-import type { Member } from '#src/membership/types.ts';
-import type { LocalEvent } from '#src/resources/node/local-types.ts';
-import { whyBarred } from './admission-checks.ts';
-import type { NodeContext } from './base/context.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   DOCTOR_QUESTION,
   LOCKSPACES_QUESTION,
   type MemberQuestion,
   REPORT_QUESTION,
   USE_DATA_QUESTION,
-} from './base/member-questions.ts';
-import type { NodeDeps } from './base/node-deps.ts';
+} from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
+import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
+import { createConfigManager } from '#src/cluster/config/manager.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
+import { localEvent } from '#src/cluster/events/local-events.ts';
+import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
+import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
+import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
+import { createGuestManager } from '#src/cluster/guests/manager.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
+import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
+import { createReportDesk } from '#src/cluster/report/desk.ts';
+import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
+import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { ledgerInForce } from '#src/membership/ledger.ts';
+import { Membership } from '#src/membership/membership.ts';
+import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
+import type { Member, NodeId } from '#src/membership/types.ts';
+import type { LocalEvent } from '#src/resources/node/local-types.ts';
+import { whyBarred } from './admission-checks.ts';
 import { createChanges } from './changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from './cluster-rpc.ts';
-import { createDirectiveCommands } from './commands/directive-commands.ts';
-import { createNodeCommands } from './commands/node-commands.ts';
-import { createConfigManager } from './config/manager.ts';
-import type { Coordinator } from './coordinator/coordinator.ts';
 import { createDeparture } from './departure.ts';
-import { guardDrbd } from './drbd/start-guard.ts';
-import { localEvent } from './events/local-events.ts';
-import { fenceAgentRunsOf } from './fencing/agent-runs.ts';
-import { createFenceTimes } from './fencing/fence-times.ts';
-import { isEchoWithheld } from './fencing/withheld-echoes.ts';
-import { guardGuests } from './guests/guarded-agents.ts';
-import { createGuestManager } from './guests/manager.ts';
-import type { LockspaceOrder } from './lockspaces/orders.ts';
-import { membershipConfig } from './membership-config.ts';
 import { createWatches } from './monitors.ts';
 import { createNodeDoctor } from './node-doctor.ts';
 import { createNodeDrbd } from './node-drbd.ts';
@@ -42,13 +46,8 @@ import { createNodeLockspaces } from './node-lockspaces.ts';
 import { createNodeServices } from './node-services.ts';
 import { createNodeStrays } from './node-strays.ts';
 import type { NodeParts } from './parts.ts';
-import { createQuorumController, quorumDelegate } from './quorum/controller.ts';
 import { createMaintenance } from './reload.ts';
-import { createReportDesk } from './report/desk.ts';
-import { createOrderExecutor } from './services/order-executor.ts';
-import { createRunningMigrations, migrationTarget } from './services/running-migrations.ts';
 
-/** The state and the reactions that the node itself provides. */
 export interface NodeHooks {
   readonly membership: Required<
     Pick<
@@ -277,5 +276,34 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     report,
     departure,
     watches,
+  };
+}
+
+function membershipConfig(config: ClusterConfig, self: NodeId): MembershipConfig {
+  const { keepalive, warntime, deadtime, initdead, restartHold, fastDeath, links } = config.heartbeat;
+  const own = config.nodes.find((node) => node.id === self);
+  if (own === undefined) throw new Error(`node ${self} is not in cluster.xml`);
+  return {
+    cluster: config.name,
+    keepalive,
+    warntime,
+    deadtime,
+    initdead,
+    restartHold,
+    fastDeath,
+    links: links.map((name, index) => {
+      const address = (node: (typeof config.nodes)[number]): { host: string; port: number } => {
+        const found = node.addresses[index];
+        if (found === undefined) throw new Error(`node ${node.name} has no address on link ${name}`);
+        return { host: found.ip, port: found.port };
+      };
+      const peers = config.nodes
+        .filter((node) => node.id !== self)
+        .map((node) => [node.id, address(node)] as const);
+      return { name, local: address(own), peers: new Map(peers) };
+    }),
+    votes: votesOf(config),
+    startupFencing: config.quorum.startupFencing,
+    configVersion: config.version,
   };
 }

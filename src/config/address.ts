@@ -14,7 +14,6 @@ export function canonicalIp(text: string): string | undefined {
   return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : undefined;
 }
 
-/** Why no node can have this (canonical) address; undefined when it can. */
 export function unusableIp(ip: string): string | undefined {
   const first = Number(ip.split('.')[0]);
   if (ip === '0.0.0.0' || ip === '::') return 'it stands for "any address"';
@@ -31,3 +30,11 @@ export const ADDRESS_AGENTS: Readonly<Record<string, string>> = {
   IPaddr2: 'ip',
   IPv6addr: 'ipv6addr',
 };
+
+/** The 32 bits of an IPv4 address as text. */
+export function ipv4Bits(ip: string): string {
+  return ip
+    .split('.')
+    .map((part) => Number(part).toString(2).padStart(8, '0'))
+    .join('');
+}

@@ -6,12 +6,10 @@
  * writing down a default changes nothing; a resource that moves under another parent stops there and starts here; the
  * order of siblings alone changes nothing; what stops or starts does so with everything inside it.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
-import { startOrder, stopOrder } from './order.ts';
-import { changedAttributes, changedSettings, needsRestart, sameOperation } from './resource-change.ts';
+import { startOrder, stopOrder, withDescendants } from './order.ts';
 
-/** A service that differs between the two configurations. */
 export interface ServiceDelta {
   /** `service:web` */
   readonly service: string;
@@ -35,6 +33,9 @@ export interface ServiceDelta {
   /** A guest that is no longer in the configuration: it is left as it is, running or not. */
   readonly leftAlone: boolean;
 }
+
+/** Fields that are no settings: they identify the service, or hold its resources. */
+const APART: ReadonlySet<string> = new Set(['id', 'kind', 'name', 'only', 'instanceOf', 'resources']);
 
 /**
  * The services that differ: removed ones in the order of the old configuration, then the others in that of the new.
@@ -60,7 +61,6 @@ export function configDelta(
   return [...removed, ...others];
 }
 
-/** Compares a service in both configurations; undefined when nothing differs. */
 export function serviceDelta(
   before: ServiceConfig,
   after: ServiceConfig,
@@ -72,8 +72,8 @@ export function serviceDelta(
   const idsAfter = new Set(startOrder(after).map(({ id }) => id));
   const touched = found.stop.length + found.start.length + found.reconfigure.length + found.changed.length;
   if (touched + settings.length === 0) return undefined;
-  const stopping = new Set(found.stop.flatMap(withInside));
-  const starting = new Set(found.start.flatMap(withInside));
+  const stopping = new Set(found.stop.flatMap(withDescendants));
+  const starting = new Set(found.start.flatMap(withDescendants));
   return {
     service: after.id,
     change: 'changed',
@@ -102,7 +102,6 @@ function parentsOf(siblings: readonly ResourceConfig[], parent: string): Readonl
 /** Roots of subtrees to stop and to start. */
 type Found = Pick<ServiceDelta, 'stop' | 'start' | 'reconfigure' | 'changed'>;
 
-/** Compares the resources inside one parent, which itself goes on. */
 function compareSiblings(
   before: readonly ResourceConfig[],
   after: readonly ResourceConfig[],
@@ -165,6 +164,47 @@ const BLANK: Omit<ServiceDelta, 'service' | 'change'> = {
   leftAlone: false,
 };
 
-function withInside(resource: ResourceConfig): readonly ResourceConfig[] {
-  return [resource, ...resource.children.flatMap(withInside)];
+// Whether two versions of a resource or of a service's own settings are the same in effect, for delta.ts.
+
+/**
+ * Names of the attributes whose values differ for the agent: defaults filled in, those without effect left out. Values
+ * count as written, since only the agent knows which spellings mean the same.
+ */
+function changedAttributes(
+  before: ResourceConfig,
+  after: ResourceConfig,
+  agent: Agent | undefined,
+): readonly string[] {
+  const defaults = new Map(agent?.attributes.map((spec) => [spec.name, spec.default]));
+  const ineffective = new Set(
+    agent?.attributes.filter(({ ignored }) => ignored !== undefined).map(({ name }) => name),
+  );
+  const value = ({ attributes }: ResourceConfig, name: string): string | undefined =>
+    attributes[name] ?? defaults.get(name);
+  const names = new Set([...Object.keys(before.attributes), ...Object.keys(after.attributes)]);
+  return [...names].filter((name) => !ineffective.has(name) && value(before, name) !== value(after, name));
+}
+
+/** Whether any of these attributes takes effect at a start only. */
+function needsRestart(attributes: readonly string[], agent: Agent | undefined): boolean {
+  const live = new Set(
+    agent?.attributes.filter(({ reconfigurable }) => reconfigurable === true).map(({ name }) => name),
+  );
+  return attributes.some((name) => !live.has(name));
+}
+
+/** Whether both versions are monitored alike, and recover alike. */
+function sameOperation(before: ResourceConfig, after: ResourceConfig): boolean {
+  const operation = ({ actions, independent, ...resource }: ResourceConfig): unknown => [
+    ...[actions, independent, resource.maxRestarts, resource.restartExpireTime],
+    ...[resource.maxFailures, resource.failureExpireTime],
+  ];
+  return JSON.stringify(operation(before)) === JSON.stringify(operation(after));
+}
+
+function changedSettings(before: ServiceConfig, after: ServiceConfig): readonly string[] {
+  const fields = Object.keys(after).filter((field) => !APART.has(field)) as (keyof ServiceConfig)[];
+  return fields
+    .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
+    .map((field) => field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
 }

@@ -1,5 +1,6 @@
 /** Finds the service that holds a guest of libvirt. Pure. */
 import type { ClusterConfig, ResourceConfig } from './model.ts';
+import { withDescendants } from './order.ts';
 
 export interface KeptGuest {
   /** The id of its service. */
@@ -14,7 +15,6 @@ export interface KeptGuest {
 /** Answers already given: each change of the ledger asks, and a configuration never changes. */
 const known = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, KeptGuest>>();
 
-/** Guests by their name in libvirt. */
 export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): ReadonlyMap<string, KeptGuest> {
   const guests = known.get(services) ?? findGuests(services);
   known.set(services, guests);
@@ -24,7 +24,7 @@ export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): Readonl
 function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, KeptGuest> {
   const found = new Map<string, KeptGuest>();
   for (const { id, resources } of services) {
-    const all = resources.flatMap(withChildren);
+    const all = resources.flatMap(withDescendants);
     const drbd = all
       .filter(({ type }) => type === 'drbd')
       .map(({ name, attributes }) => attributes['resource'] ?? name);
@@ -41,8 +41,4 @@ function pathsOf({ name, attributes }: ResourceConfig): readonly string[] {
   const volume = attributes['lv_name'] ?? '';
   const mapped = [group, volume].map((part) => part.replaceAll('-', '--')).join('-');
   return [`/dev/${group}/${volume}`, `/dev/mapper/${mapped}`];
-}
-
-function withChildren(resource: ResourceConfig): readonly ResourceConfig[] {
-  return [resource, ...resource.children.flatMap(withChildren)];
 }

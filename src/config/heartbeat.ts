@@ -1,6 +1,6 @@
 /** `<heartbeat>`: how often nodes speak, when silence means death, over which links. */
 
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
@@ -19,13 +19,7 @@ export function readHeartbeat(
   cluster: XmlElement,
   problems: Problems,
 ): HeartbeatConfig {
-  const bare: XmlElement = {
-    name: 'heartbeat',
-    attributes: new Map(),
-    children: [],
-    at: cluster.at,
-    path: cluster.path,
-  };
+  const bare = emptyElement('heartbeat', cluster);
   const attributes = readAttributes(element ?? bare, '<heartbeat>', problems, HEARTBEAT);
   const timings = readTimings(attributes);
   if (timings.keepalive < timings.deadtime && timings.deadtime < 3 * timings.keepalive) {

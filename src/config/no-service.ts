@@ -23,3 +23,8 @@ interface Named {
 function nameOf(id: string): string {
   return id.slice(id.indexOf(':') + 1);
 }
+
+/** A name without a type, such as `web`, means `service:web`. */
+export function serviceId(name: string): string {
+  return name.includes(':') ? name : `service:${name}`;
+}

@@ -24,12 +24,10 @@ export function stopOrder(service: ServiceConfig): readonly ResourceConfig[] {
   return stopAll(service.resources, 'service');
 }
 
-/** The resource and everything inside it, in the order in which they start. */
 export function startOrderOf(resource: ResourceConfig): readonly ResourceConfig[] {
   return [resource, ...startAll(resource.children, resource.type)];
 }
 
-/** The resource and everything inside it, in the order in which they stop. */
 export function stopOrderOf(resource: ResourceConfig): readonly ResourceConfig[] {
   return [...stopAll(resource.children, resource.type), resource];
 }
@@ -51,4 +49,9 @@ function inOrder(
   return siblings
     .filter(({ type }) => !isForbidden(type, parent))
     .toSorted((a, b) => placeOf(op, a.type, parent) - placeOf(op, b.type, parent));
+}
+
+/** The resource and all resources nested in it, in the order of the file. */
+export function withDescendants(resource: ResourceConfig): readonly ResourceConfig[] {
+  return [resource, ...resource.children.flatMap(withDescendants)];
 }

@@ -1,6 +1,6 @@
 /** `<cman>`: votes, the two-node rule, what a cluster that starts may do, and what happens without quorum. */
 
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
@@ -8,7 +8,6 @@ import { CMAN, NO_QUORUM_POLICIES } from './grammar/links.ts';
 import type { NodeConfig, QuorumConfig, WitnessConfig } from './model.ts';
 import type { Problems } from './problems.ts';
 
-/** Settings in the rest of the file that matter for quorum. */
 export interface QuorumSurroundings {
   readonly nodes: readonly NodeConfig[];
   /** `clean_start` of `<fence_daemon>`. */
@@ -24,13 +23,7 @@ export function readQuorum(
   problems: Problems,
 ): QuorumConfig {
   const { nodes, cleanStart, witness } = surroundings;
-  const bare: XmlElement = {
-    name: 'cman',
-    attributes: new Map(),
-    children: [],
-    at: cluster.at,
-    path: cluster.path,
-  };
+  const bare = emptyElement('cman', cluster);
   const attributes = readAttributes(element ?? bare, '<cman>', problems, CMAN);
   const votes = {
     nodes: nodes.reduce((sum, node) => sum + node.votes, 0),

@@ -7,6 +7,7 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseFlag } from './attribute-values.ts';
 import { keepsPower } from './fencing/storage-agents.ts';
 import type { ClusterConfig, ResourceConfig } from './model.ts';
+import { withDescendants } from './order.ts';
 import type { Problems } from './problems.ts';
 
 export interface SharedStorageInput {
@@ -22,7 +23,7 @@ const LONGEST = 32;
 const FITS = new RegExp(`^[A-Za-z0-9_-]{1,${LONGEST}}$`);
 
 export function checkSharedStorage({ cluster, config, agents, report }: SharedStorageInput): void {
-  const all = config.services.flatMap(({ resources }) => resources.flatMap(withInner));
+  const all = config.services.flatMap(({ resources }) => resources.flatMap(withDescendants));
   const locked = all.find(({ type, attributes }) => agents.find(type)?.hasLockspace?.(attributes) === true);
   const { name, nodes, fencing } = config;
   if (locked !== undefined && name !== '' && !FITS.test(name)) {
@@ -63,10 +64,6 @@ function checkDrbdFences(
       'add a device that switches the node off to that method, or remove the method',
     );
   }
-}
-
-function withInner(resource: ResourceConfig): readonly ResourceConfig[] {
-  return [resource, ...resource.children.flatMap(withInner)];
 }
 
 function isSharedDrbd({ type, attributes }: ResourceConfig): boolean {

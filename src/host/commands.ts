@@ -1,16 +1,25 @@
 /** The real Commands: programs in their own process group, bounded in time and output, whatever they leave behind. */
-import { type Output, openOutput } from '#src/host/capture.ts';
-import { dial } from '#src/host/dial.ts';
-import { follow } from '#src/host/follow.ts';
-import { hostError } from '#src/host/host-error.ts';
-import { launch } from '#src/host/launch.ts';
-import { launchError, launched } from '#src/host/launcher.ts';
-import type { Command, CommandOutcome, Commands, HostError, Millis, ProcessId } from '#src/host/ports.ts';
-import { groupAlive, processAlive, signalGroup } from '#src/host/process-table.ts';
-import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } from '#src/host/spawn.ts';
-import { spawnTurn } from '#src/host/spawn-turns.ts';
 
-/** Time from TERM to KILL. */
+import { createConnection } from 'node:net';
+import { type Output, openOutput } from './capture.ts';
+import { hostError } from './host-error.ts';
+import { describeExit, launch } from './launch.ts';
+import { launchError, launched } from './launcher.ts';
+import type {
+  Cancel,
+  Command,
+  CommandOutcome,
+  Commands,
+  HostError,
+  LocalStream,
+  Millis,
+  ProcessId,
+  Program,
+} from './ports.ts';
+import { groupAlive, processAlive, signalGroup } from './process-table.ts';
+import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } from './spawn.ts';
+import { spawnTurn } from './spawn-turns.ts';
+
 const KILL_GRACE_MS = 2_000;
 /** Time from KILL until a group that even the kernel cannot end (a hung disk) is given up. */
 const KILL_WAIT_MS = 2_000;
@@ -22,6 +31,16 @@ interface Begun {
   readonly child: Spawned;
   readonly output: Output;
 }
+
+/** Its input is a pipe that the daemon holds: when the daemon dies, `read` returns, and the whole group is killed. */
+const SCRIPT = `
+exec 3<&0 0</dev/null
+"$0" "$@" 3<&- & program=$!
+{ read -r _ <&3; kill -s KILL 0; } >/dev/null & guard=$!
+exec 3<&-
+wait $program; code=$?
+kill -s KILL $guard
+exit $code`;
 
 /**
  * A process that leaves its group (setsid) escapes the killing, and a group that hangs in the kernel is given up
@@ -113,4 +132,72 @@ async function groupGone(group: ProcessId, within: Millis): Promise<boolean> {
     await new Promise((wake) => setTimeout(wake, pause));
   }
   return true;
+}
+
+/** Talks with services of this host at their sockets, for Commands. */
+function dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream {
+  let over = false;
+  const socket = createConnection(path);
+  const finish = (how: string): void => {
+    if (over) return;
+    over = true;
+    socket.destroy();
+    ended(how);
+  };
+  socket.on('data', (bytes) => {
+    if (!over) hear(bytes);
+  });
+  socket.on('error', (error) => finish(hostError(error, `talk with ${path}`).message));
+  socket.on('close', () => finish('it closed the connection'));
+  return {
+    send(bytes) {
+      if (!over) socket.write(bytes);
+    },
+    end() {
+      over = true;
+      socket.destroy();
+    },
+  };
+}
+
+/** Runs programs that report line by line without an end, for Commands: never longer than this daemon lives. */
+function follow(program: Program, line: (text: string) => void, ended: (how: string) => void): Cancel {
+  let over = false;
+  let stop: () => void = () => {};
+
+  async function run(): Promise<string> {
+    const output = openOutput();
+    output.begin();
+    try {
+      const child = await spawnGroup({
+        file: '/bin/sh',
+        args: ['-c', SCRIPT, program.file, ...program.args],
+        env: program.env,
+        input: { open: true },
+        stdout: { lines: (text) => void (over || line(text)) },
+        stderr: output.stderr.fd,
+      });
+      stop = () => {
+        signalGroup(child.process, 'SIGKILL');
+        child.closeInput();
+      };
+      if (over) stop();
+      const exit = await child.exit;
+      child.closeInput();
+      const words = output.stderr.text().trim().split('\n').at(-1) ?? '';
+      return words === '' ? describeExit(exit) : `${describeExit(exit)}: ${words}`;
+    } finally {
+      output.close();
+    }
+  }
+
+  void run()
+    .catch((error: unknown) => hostError(error, `start ${program.file}`).message)
+    .then((how) => {
+      if (!over) ended(how);
+    });
+  return () => {
+    over = true;
+    stop();
+  };
 }

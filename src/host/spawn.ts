@@ -1,12 +1,12 @@
 /** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
 
 import type { ChildProcess } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { hostError } from '#src/host/host-error.ts';
-import { createUnsheltered } from '#src/host/oom-score.ts';
-import { HostError, type ProcessId } from '#src/host/ports.ts';
-import { readProcess } from '#src/host/process-table.ts';
+import { hostError } from './host-error.ts';
+import { HostError, type ProcessId } from './ports.ts';
+import { readProcess } from './process-table.ts';
 
 export interface SpawnSpec {
   readonly file: string;
@@ -29,15 +29,16 @@ export interface Spawned {
   readonly exit: Promise<Exit>;
   /** Lets this daemon end while the process runs. */
   unref(): void;
-  /** Closes an input that was left open. */
   closeInput(): void;
 }
 
-/** Characters of a line that are handed on; the rest is dropped. */
 const LONGEST_LINE = 8192;
 
 type Execa = typeof import('execa');
 let execa: Promise<Execa> | undefined;
+
+/** Runs `fork`, which must have made its child when it returns, so that the child is not spared. */
+type Unsheltered = <T>(fork: () => T) => T;
 const unsheltered = createUnsheltered();
 
 /** Reads the library once, ahead of need: the first fence must not wait for the disk that may be failing. */
@@ -127,4 +128,41 @@ export function notStarted(spec: Pick<SpawnSpec, 'file' | 'env'>, code: string, 
 function missing(spec: Pick<SpawnSpec, 'file' | 'env'>): string {
   const where = spec.file.includes('/') ? '' : ` in PATH (${spec.env['PATH'] ?? 'which is not set'})`;
   return `no such program${where}, or the interpreter in its first line is missing`;
+}
+
+/**
+ * The daemon runs with an OOM score that spares it (OOMScoreAdjust= of its unit); what it starts must not: a service
+ * that eats all memory has to be the one that the kernel ends. Children inherit the score at the fork (proc(5)). The
+ * score is read at the first fork. A score below the normal 0 is raised to 0 around each fork; that, and lowering it
+ * again, needs no privilege. Where the kernel refuses, the fork happens all the same. `file` is for tests.
+ */
+export function createUnsheltered(file = '/proc/self/oom_score_adj'): Unsheltered {
+  let own: number | undefined;
+  return (fork) => {
+    own ??= readScore(file);
+    if (own >= 0 || !writeScore(file, 0)) return fork();
+    try {
+      return fork();
+    } finally {
+      writeScore(file, own);
+    }
+  };
+}
+
+function readScore(file: string): number {
+  try {
+    const score = Number(readFileSync(file, 'latin1'));
+    return Number.isFinite(score) ? score : 0;
+  } catch {
+    return 0; // a kernel without it spares nobody
+  }
+}
+
+function writeScore(file: string, score: number): boolean {
+  try {
+    writeFileSync(file, `${score}\n`);
+    return true;
+  } catch {
+    return false;
+  }
 }

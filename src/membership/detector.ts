@@ -27,7 +27,6 @@ export interface PeerChange {
   readonly id: NodeId;
   readonly from: PeerState;
   readonly to: PeerState;
-  /** The incarnation changed with this heartbeat. */
   readonly renewed: boolean;
   readonly silentFor: Millis;
   /** ms for which the peer has heard nothing of this node although it is heard: the links pass one way only. */
@@ -190,7 +189,6 @@ export class Detector {
     return next === Infinity ? undefined : next;
   }
 
-  /** The kernel of that peer says that nothing listens at its address on that link. */
   refused(id: NodeId, link: number, at: Millis): PeerChange | undefined {
     const peer = this.#peers.get(id);
     const state = peer?.links[link];
@@ -241,15 +239,6 @@ export class Detector {
     if (peer === undefined) return;
     this.#touched(peer);
     peer.heldUntil = until;
-  }
-
-  /** The ledger says that this incarnation left: its silence is no death. */
-  markLeft(id: NodeId, incarnation: Incarnation): void {
-    const peer = this.#peers.get(id);
-    if (peer !== undefined && sameIncarnation(peer.incarnation, incarnation)) {
-      this.#touched(peer);
-      peer.state = nextPeerState(peer.state, 'left');
-    }
   }
 
   peer(id: NodeId, now: Millis): PeerView | undefined {

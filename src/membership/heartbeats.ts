@@ -4,11 +4,9 @@ import { COMMON_ID } from '#src/config/key-file.ts';
 import {
   type Address,
   type Cancel,
-  type Clock,
   type DatagramSocket,
-  type Datagrams,
+  type Host,
   HostError,
-  type Log,
   type Millis,
 } from '#src/host/ports.ts';
 import { createBinding } from '#src/wire/binding.ts';
@@ -29,7 +27,7 @@ export interface Health {
   readonly failedSends: number;
 }
 
-export interface HeartbeatExchangeDeps {
+export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' | 'log'> {
   readonly self: Member;
   readonly links: readonly HeartbeatLink[];
   readonly keepalive: Millis;
@@ -38,16 +36,9 @@ export interface HeartbeatExchangeDeps {
   readonly sealer: Sealer;
   /** Default: decodeHeartbeat. */
   readonly readHeartbeat?: typeof decodeHeartbeat;
-  readonly datagrams: Datagrams;
-  readonly clock: Clock;
-  readonly log: Log;
-  /** Builds the heartbeat for a link. */
   readonly compose: (link: number, sequence: number, health: Health) => Heartbeat;
-  /** The event loop turned. */
   readonly turned: () => void;
-  /** A heartbeat left. */
   readonly sent: (sequence: number, at: Millis) => void;
-  /** The kernel of that peer says that nothing listens at its address on that link. */
   readonly refused: (peer: NodeId, link: number) => void;
   /** Takes an authentic heartbeat; returns whether it counts. */
   readonly heard: (heartbeat: Heartbeat, link: number, at: Millis) => boolean;

@@ -1,5 +1,6 @@
 /** Configuration and dependencies of membership, and the delegate through which it asks its node. */
-import type { Clock, Datagrams, Kernel, Log, Millis, Random, Sessions } from '#src/host/ports.ts';
+import type { HeartbeatConfig } from '#src/config/model.ts';
+import type { Clock, Datagrams, Kernel, Log, Random, Sessions } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -10,13 +11,9 @@ import type { DurableState, LedgerStore } from './ledger-store.ts';
 import type { Votes } from './quorum.ts';
 import type { HeartbeatLink, Member, NodeId } from './types.ts';
 
-export interface MembershipConfig {
+export interface MembershipConfig
+  extends Pick<HeartbeatConfig, 'keepalive' | 'warntime' | 'deadtime' | 'initdead' | 'restartHold'> {
   readonly cluster: string;
-  readonly keepalive: Millis;
-  readonly warntime: Millis;
-  readonly deadtime: Millis;
-  readonly initdead: Millis;
-  readonly restartHold: Millis;
   readonly fastDeath?: boolean;
   readonly links: readonly HeartbeatLink[];
   readonly votes: Votes;
@@ -42,7 +39,6 @@ export interface MembershipDelegate
   peerSaysAgain(peer: NodeId): void;
   /** This node is to leave, and can't yet. */
   toLeave?(): boolean;
-  /** Whether this node feeds the watchdog of its BMC. */
   feedsBmc?(): boolean;
   /** This node doubts itself, see StallCheck: nothing that is queued may be begun. */
   doubting?(): void;

@@ -1,7 +1,6 @@
 /** Checks again and again whether this node should propose a view, and does so. proposal-policy.ts decides which. */
 import type { Cancel, Clock, Log, Millis, Random } from '#src/host/ports.ts';
-import type { Admission } from './admission.ts';
-import type { Agreement } from './agreement.ts';
+import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';
 import { nodeRecord } from './ledger.ts';
@@ -11,32 +10,23 @@ import { createProposalDelay } from './proposal-delay.ts';
 import { decideProposal, type ProposalDecision } from './proposal-policy.ts';
 import { judgeQuorum } from './quorum.ts';
 import { decideStartUp } from './start-up.ts';
-import type { Incarnation, Member, NodeId } from './types.ts';
+import type { Member, NodeId } from './types.ts';
 import type { Viewless } from './viewless.ts';
 
 type Propose = Extract<ProposalDecision, { kind: 'propose' }>;
 
-export interface ProposerDeps {
-  readonly self: Member;
+export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' | 'session' | 'held'> {
   readonly config: MembershipConfig;
   readonly detector: Detector;
   readonly admission: Admission;
   readonly viewless: Viewless;
-  readonly agreement: () => Agreement;
   /** No view has been active since this daemon started. */
   readonly joining: () => boolean;
-  /** Why this node takes part in no proposal now. */
   readonly unable: () => string | undefined;
-  /** Why that peer must not be a member now. */
   readonly barred: MembershipDelegate['barred'];
-  /** The incarnation at the other end of the open session. */
-  readonly session: (peer: NodeId) => Incarnation | undefined;
-  /** That peer's daemon restarts, and it is waited for. */
-  readonly held: (peer: NodeId) => boolean;
   readonly confirmedDown: () => readonly NodeId[];
   /** Time to look again at everything: calls `consider`. */
   readonly look: () => void;
-  /** The witness has promised its vote to the view that would be proposed now. */
   readonly votePromised: () => boolean;
   readonly quorate: () => boolean;
   /** Nodes from whose addresses datagrams have come within a deadtime that this one can't open. */
@@ -51,15 +41,12 @@ export interface ProposerDeps {
 export interface Proposer {
   /** This daemon began to listen. */
   begin(): void;
-  /** Something may have changed. */
   consider(): void;
   /** Why this node will not follow that proposer now; undefined if it will. */
   objection(proposer: Member): string | undefined;
   /** Restarts `membersSince`: the others wait for this node only from now on. */
   restamp(): void;
-  /** A view is active. */
   active(): void;
-  /** No view is active any more. */
   inactive(): void;
   /** The others went on without this node: it may not have heard all of them yet. */
   overtaken(): void;

@@ -2,25 +2,18 @@
  * As coordinator: tells members that show no view that theirs is active, in case the `activate` message was lost. A
  * node that has just joined would otherwise wait for ever to be asked into a view that it is in.
  */
-import type { Clock, Millis } from '#src/host/ports.ts';
-import type { Reply, Request } from '#src/wire/frames.ts';
-import type { Agreement } from './agreement.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Detector } from './detector.ts';
 import { sameEpoch, sameIncarnation, sameMember } from './epoch.ts';
+import type { StallCheckDeps } from './stall-check.ts';
 import type { Member } from './types.ts';
 
-export interface RemindingDeps {
-  readonly self: Member;
-  readonly keepalive: Millis;
-  readonly deadtime: Millis;
-  readonly agreement: () => Agreement;
+export interface RemindingDeps
+  extends Pick<StallCheckDeps, 'self' | 'keepalive' | 'deadtime' | 'agreement' | 'request' | 'clock'> {
   readonly detector: Detector;
-  readonly request: (to: Member, body: Request, timeout: Millis) => Promise<Reply>;
-  readonly clock: Clock;
 }
 
 export interface Reminding {
-  /** A view is active. */
   active(): void;
   /** To be called each keepalive. */
   look(): void;

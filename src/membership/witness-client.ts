@@ -7,13 +7,10 @@
 import {
   type Address,
   type Cancel,
-  type Clock,
   type DatagramSocket,
-  type Datagrams,
+  type Host,
   HostError,
-  type Log,
   type Millis,
-  type Random,
 } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
@@ -23,27 +20,21 @@ import type { WitnessAnswer } from '#src/wire/witness-types.ts';
 import { compareEpochs, sameEpoch, sameIncarnation } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
 
-/** View that the vote is wanted for. */
 export interface Wish {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
 }
 
-export interface WitnessClientDeps {
+export interface WitnessClientDeps extends Pick<Host, 'datagrams' | 'random' | 'clock' | 'log'> {
   readonly self: Member;
   readonly address: Address;
   readonly keepalive: Millis;
   readonly deadtime: Millis;
   readonly keys: ClusterKeys;
-  readonly datagrams: Datagrams;
-  readonly random: Random;
-  readonly clock: Clock;
-  readonly log: Log;
   /** View to ask the vote for, read each keepalive; undefined: only check that the witness is there. */
   readonly wanted: () => Wish | undefined;
   /** A vote was granted, refused or has run out, or the witness is silent, or back. */
   readonly changed: () => void;
-  /** Another node used that epoch number. */
   readonly sawEpoch: (number: number) => void;
 }
 
@@ -67,7 +58,6 @@ export interface WitnessClient {
   ask(wish: Wish): Promise<boolean>;
   /** Whether the vote counts for that view now. */
   granted(epoch: Epoch): boolean;
-  /** The cluster's keys have changed. */
   useKeys(keys: ClusterKeys): void;
   readonly state: WitnessState;
   stop(): void;

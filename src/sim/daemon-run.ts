@@ -3,21 +3,28 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import { createConfigStore } from '#src/cluster/base/config-store.ts';
+import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
+import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import { secretsAmong } from '#src/config/secrets/redactor.ts';
+import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { Clock, Log, Millis, Watchdogs } from '#src/host/ports.ts';
+import type { Clock, Files, Log, Millis, Watchdogs } from '#src/host/ports.ts';
 import { createDurableFolder } from '#src/membership/durable-folder.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
-import { createLedgerStore } from '#src/membership/ledger-store.ts';
+import { toLedger } from '#src/membership/ledger.ts';
+import { createLedgerStore, type DurableState } from '#src/membership/ledger-store.ts';
+import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { simulatedAgents } from './agents.ts';
 import { createClock, type Timeline } from './clock.ts';
-import { openConfiguration } from './daemon-config.ts';
 import { createDatagrams, type Wires } from './datagrams.ts';
 import type { Disk } from './disk.ts';
 import { createFiles } from './files.ts';
@@ -31,39 +38,42 @@ import type { SharedSealers } from './sealers.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
 import type { SimWitness } from './witness.ts';
 
-export interface DaemonParts {
+/** The parts of the simulated world that a host passes on to its daemon. */
+export interface WorldParts {
   readonly self: NodeConfig;
   readonly config: () => ClusterConfig;
-  readonly keys: ClusterKeys;
   readonly sealers: SharedSealers;
   readonly timeline: Timeline;
   readonly dice: Dice;
-  readonly disk: Disk;
-  readonly processes: Processes;
-  readonly programs: ReadonlyMap<string, Program>;
-  readonly follow: Follow;
   readonly wires: Wires;
   readonly sessions: SessionWorld;
-  readonly bootId: string;
-  /** Wall clock of the host at the beginning of the world. */
-  readonly wallAtStart: () => Millis;
-  readonly log: Log;
   readonly witness: SimWitness;
-  readonly watchdogs: Watchdogs;
+  readonly programs: ReadonlyMap<string, Program>;
+  readonly follow: Follow;
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
-  /** Restarts the daemon as systemd does. */
-  readonly restart: () => void;
   /** Agents of the daemon's resources; by default those of agents.ts. */
   readonly agents?: AgentRegistry | undefined;
-  readonly reboot: () => void;
-  /** Called with each event of the daemon. */
   readonly told: (event: ClusterEvent, scope: EventScope) => void;
+}
+
+export interface DaemonParts extends WorldParts {
+  readonly keys: ClusterKeys;
+  readonly disk: Disk;
+  readonly processes: Processes;
+  readonly bootId: string;
+  readonly wallAtStart: () => Millis;
+  readonly log: Log;
+  readonly watchdogs: Watchdogs;
+  readonly restart: () => void;
+  readonly reboot: () => void;
 }
 
 const STATE = '/var/lib/picket';
 export const LEDGER = `${STATE}/ledger`;
 const HOUSEKEEPING_MS = 60_000;
+
+const PATH = '/etc/picket/cluster.xml';
 
 /** Calls `made` with the node before it starts. Rejects with HostError when it can't start. */
 export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Node) => void): Promise<void> {
@@ -143,4 +153,57 @@ function hasCarrier(network: Network, node: number, address: string): boolean | 
 function keepHouse(clock: Clock, work: () => void): void {
   work();
   clock.after(HOUSEKEEPING_MS, () => keepHouse(clock, work));
+}
+
+// cluster.xml on a simulated host: JSON instead of XML, in a file of its disk once one has been written there.
+
+/** The text that `picket config push` sends. */
+export function configText(config: ClusterConfig): string {
+  return JSON.stringify(config);
+}
+
+/** `world`: the configuration as long as nobody has written the file. */
+async function openConfiguration(
+  files: Files,
+  log: Log,
+  folder: string,
+  world: ClusterConfig,
+  { records }: DurableState,
+): Promise<ConfigurationSource> {
+  const store = createConfigStore(files, folder, log);
+  const given = made(world, configText(world));
+  const readFile = async (): Promise<ReadFile> => {
+    const bytes = await files.read(PATH);
+    return bytes === undefined
+      ? { configuration: given, problems: [] }
+      : parse(Buffer.from(bytes).toString());
+  };
+  const digest = configRecord(toLedger(records))?.digest;
+  const kept = digest === undefined ? undefined : await store.get(digest);
+  const file = await readFile();
+  return {
+    first: (kept === undefined ? undefined : parse(kept).configuration) ?? file.configuration ?? given,
+    file,
+    store,
+    path: PATH,
+    parse: async (text) => parse(text),
+    complete: async (text) => parse(text),
+    withVersion: (text, version) => configText({ ...(JSON.parse(text) as ClusterConfig), version }),
+    readFile,
+    writeFile: (text) => files.writeDurably(PATH, Buffer.from(text)),
+  };
+}
+
+function parse(text: string): ReadFile {
+  try {
+    return { configuration: made(JSON.parse(text) as ClusterConfig, text), problems: [] };
+  } catch {
+    return { configuration: undefined, problems: ['cluster.xml:1:1: error: this is no configuration'] };
+  }
+}
+
+function made(config: ClusterConfig, text: string): Configuration {
+  const attributes = config.services.flatMap((service) => startOrder(service).map((one) => one.attributes));
+  const secrets = attributes.flatMap((each) => secretsAmong(each, isSecretName));
+  return { config, text, digest: checksum(text), secrets };
 }

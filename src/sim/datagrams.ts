@@ -13,9 +13,7 @@ export interface Packet {
 
 export interface Wires {
   readonly network: Network;
-  /** Every open socket of the world, by address. */
   readonly sockets: Map<string, (packet: Uint8Array, from: Address) => void>;
-  /** Called with every datagram that leaves a host. */
   readonly record: (node: number, packet: Packet) => void;
   /** Whether the kernel of that host runs: it tells senders when nobody listens on a port. */
   readonly answers: (node: number) => boolean;
@@ -33,7 +31,7 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
     return fresh;
   }
 
-  /** Error of a send, or of the connect before it: each destination has a socket, see src/host/datagram-paths.ts. */
+  /** Error of a send, or of the connect before it: each destination has a socket, see src/host/datagrams.ts. */
   const errorOf = (link: number): string | undefined =>
     network.interfaces.errorOf(node, link, 'send') ?? network.interfaces.errorOf(node, link, 'connect');
 

@@ -4,10 +4,15 @@
  * cleaned up by one afterwards. An operator also resolves each DRBD split brain that status reports.
  */
 
-import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
-import type { ServiceStatus } from '#src/api/types/status.ts';
+import type { CommandResult, RestrictCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
+import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
+import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
+import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -16,8 +21,6 @@ import { resolveSplitBrains } from './drbd-operator.ts';
 import { MOST_BOOT_MS } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
-import { isWoken, lend, lendToAll } from './lending.ts';
-import { letIn, liftDirectives } from './lifting.ts';
 import { FAIR, MOST_DELAY_MS, WHOLE_MTU } from './network.ts';
 import type { World } from './world-type.ts';
 
@@ -168,7 +171,6 @@ function whoIsApart({ hosts }: World): string | undefined {
   })?.name;
 }
 
-/** Reason why not everything is as it should be yet; undefined when it is. */
 function whatIsWrong(world: World, phase: 'L1' | 'freed'): string | undefined {
   const { hosts } = world;
   const statuses = hosts.map(({ daemon }) => daemon?.status());
@@ -248,4 +250,114 @@ function hasNoNode({ config }: World, service: string): boolean {
   const name = config.services.find(({ id }) => id === service)?.domain;
   const domain = config.domains.find((one) => one.name === name);
   return domain?.restricted === true && domain.members.length === 0;
+}
+
+// * Starts hosts that are off, or have no daemon, after everything was repaired: somebody presses the button. Of two nodes
+// the one that is up starts the other by itself, by the fence device, when it knows it as a member or lost (L1).
+
+function lend(world: World, node: number): void {
+  const host = world.host(node);
+  if (host.powered) host.startDaemon();
+  else host.powerOn();
+}
+
+/** Starts hosts after the repair: all that need it, or one of two that are both off if it will wake the other. */
+function lendToAll(world: World): void {
+  const { hosts, seed } = world;
+  const first = hosts[seed % hosts.length];
+  const isForOne = hosts.length === 2 && hosts.every(({ powered }) => !powered);
+  for (const { id } of hosts) {
+    const other = hosts.find((host) => host.id !== id)?.id ?? id;
+    if (!isForOne || id === first?.id || !wouldWake(world, other, id)) lend(world, id);
+  }
+}
+
+/** `other` is off, and the second node will switch it on. */
+function isWoken(world: World, other: number): boolean {
+  const [node] = world.hosts.filter(({ id }) => id !== other);
+  if (node === undefined || world.hosts.length !== 2 || world.host(other).powered) return false;
+  // A node that has a view, as it may with a witness, needs nobody.
+  const waits = node.daemon?.activeView === undefined;
+  return node.powered && waits && wouldWake(world, node.id, other);
+}
+
+/** Whether `node` would switch `other` on, by its stored ledger and the devices in cluster.xml. */
+function wouldWake({ config, host }: World, node: number, other: number): boolean {
+  const state = readLedger(host(node).disk);
+  if (state === undefined) return false;
+  const ledger = toLedger(state.records);
+  // A node that was shut down before the others wakes nobody.
+  if (nodeRecord(ledger, node).standing === 'left' && directive(ledger, rebootKey(node)) === undefined)
+    return false;
+  const { standing } = nodeRecord(ledger, other);
+  const last = lastFenceOf(ledger, other)?.record;
+  // An operator may want the other node to be off.
+  if (directive(ledger, standbyKey(other)) !== undefined || last?.asked === true) return false;
+  const target = config.nodes.find(({ id }) => id === other);
+  if (target === undefined) return false;
+  // A device that gave a false answer proves nothing.
+  const doubted = doubtedDevices(config.nodes, ledger, target);
+  const hasDevice = target.fence.some(({ devices }) => devices.length > 0 && !devices.some(doubted));
+  return hasDevice && (standing === 'member' || standing === 'lost');
+}
+
+// * The operator at the end of a run: he lifts all restrictions, and lets in nodes that stay out after a fence loop, so
+// that everything can run. A node that stays out although the devices were used less often than the limit of the loop
+// gets no help: L1 reports then.
+
+/**
+ * Gives the commands once more as long as a restriction stands. A standby until a reboot has to end by itself; a reset may wait for
+ * what can't go anywhere else, and is not needed any more after the repair.
+ */
+function liftDirectives(world: World): void {
+  const [host] = world.hosts;
+  const daemon = host?.still === true ? undefined : host?.daemon;
+  const status = daemon?.status();
+  const commands = status === undefined || status.view === null ? [] : standing(status);
+  if (commands.length > 0) world.lifting();
+  for (const command of commands) void daemon?.restrict(command);
+  if (status !== undefined) fenceWithdrawn(world, status);
+  letIn(world);
+}
+
+/** After its reset was canceled, a withdrawn node blocks a file system on older kernels until an operator fences it. */
+function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument): void {
+  for (const wait of conditions.filter((one) => hasCode(one, 'lockspace.needs-fence'))) {
+    for (const name of wait.nodes ?? []) {
+      const target = nodes.find((one) => one.name === name && one.reboot === undefined);
+      const other = nodes.find((one) => one.name !== name && one.standing === 'member');
+      if (target === undefined || other === undefined) continue;
+      world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
+    }
+  }
+}
+
+function standing({ locked, maintenance, nodes }: StatusDocument): readonly RestrictCommand[] {
+  const standby = nodes.filter(
+    ({ standby: is, reboot }) => is !== undefined && (reboot?.failed !== null || reboot.reset !== undefined),
+  );
+  return [
+    ...(locked === undefined ? [] : [{ verb: 'unlock' } as const]),
+    ...(maintenance === undefined ? [] : [{ verb: 'maintenance-off' } as const]),
+    ...standby.map(({ name }) => ({ verb: 'online', node: name }) as const),
+  ];
+}
+
+/** Lets in nodes that stay out after a real fence loop; true if there was one. */
+function letIn({ hosts, power, config }: World): boolean {
+  let said = false;
+  for (const { still, daemon } of hosts) {
+    if (still || daemon === undefined) continue;
+    for (const wait of daemon.status().conditions ?? []) {
+      const { node, nodes: [other] = [] } = wait;
+      if (!hasCode(wait, 'fence.loop') || node === undefined) continue;
+      const shots = power.shots.filter(
+        (shot) => /^(off|reboot) /.test(shot) && [node, other].some((name) => shot.endsWith(` ${name}`)),
+      );
+      if (shots.length <= loopLimit(config)) continue;
+      said = true;
+      void daemon.restrict({ verb: 'online', node });
+    }
+  }
+  return said;
 }

@@ -3,29 +3,18 @@
  * `Node` over simulated ports. The host or its daemon alone can stand still.
  */
 
-import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Node } from '#src/cluster/node.ts';
-import type { EventScope } from '#src/conditions/events/catalogue.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { Timeline } from './clock.ts';
-import { runDaemon } from './daemon-run.ts';
-import type { Wires } from './datagrams.ts';
+import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
 import type { KeyFile } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
-import type { LockWorld } from './lock-manager.ts';
 import type { WorldLog } from './log.ts';
-import type { Powered, ReadTimer } from './power.ts';
-import { createProcesses, type Follow, type Program } from './processes.ts';
-import type { Dice } from './random.ts';
-import type { SharedSealers } from './sealers.ts';
-import type { SessionWorld } from './sessions.ts';
+import type { Powered } from './power.ts';
+import { createProcesses } from './processes.ts';
 import { createStandstill, type Standstill } from './standstill.ts';
 import { createSimWatchdog } from './watchdog.ts';
-import type { SimWitness } from './witness.ts';
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
@@ -35,7 +24,6 @@ export interface SimHost extends Powered {
   readonly hasDaemon: boolean;
   /** Time at which a daemon last ran: now while one runs, -Infinity before the first. */
   readonly lastLife: Millis;
-  /** The whole host stands still. */
   readonly paused: boolean;
   /** The kernel runs and answers other hosts. */
   readonly answers: boolean;
@@ -45,7 +33,6 @@ export interface SimHost extends Powered {
   readonly lastStill: Millis;
   /** Time at which the disk last was slow, hung or failed. */
   readonly lastSlow: Millis;
-  /** Losses of power so far. */
   readonly losses: number;
   /** Key file of the host; a daemon reads it when it starts. */
   keyFile: KeyFile;
@@ -57,7 +44,6 @@ export interface SimHost extends Powered {
   startDaemon(): void;
   /** Ends the daemon as SIGKILL does: programs and services go on. `restartAfter`: systemd starts it again, in ms. */
   killDaemon(restartAfter?: Millis): void;
-  /** `systemctl restart picket`. */
   restartDaemon(): void;
   /** Leaves, then ends the daemon. Resolves with the reason when the node may not leave; then the daemon goes on. */
   leave(): Promise<string | undefined>;
@@ -65,47 +51,28 @@ export interface SimHost extends Powered {
   leaveAtLast(): Promise<void>;
   /** Reboots as an operator asked the daemon to: the node leaves, then its host boots again. */
   reboot(): Promise<void>;
-  /** The whole host stands still for `ms`. */
   pause(ms: Millis): void;
-  /** Only the daemon stands still for `ms`. */
   stopDaemon(ms: Millis): void;
   /** Ends a standstill of the host or its daemon. */
   wake(): void;
-  /** The wall clock jumps. */
   jump(by: Millis): void;
 }
 
-export interface HostDeps {
-  readonly self: NodeConfig;
-  readonly config: () => ClusterConfig;
+export interface HostDeps extends WorldParts {
   readonly keys: (node: number, file: KeyFile) => ClusterKeys;
-  readonly sealers: SharedSealers;
-  readonly timeline: Timeline;
-  readonly dice: Dice;
-  readonly wires: Wires;
-  readonly sessions: SessionWorld;
-  readonly witness: SimWitness;
-  readonly programs: ReadonlyMap<string, Program>;
-  readonly follow: Follow;
-  readonly readTimer: ReadTimer;
-  readonly locks: LockWorld;
   readonly log: WorldLog;
-  readonly agents?: AgentRegistry | undefined;
   /** Time that a boot takes; random by default. */
   readonly bootTime?: (() => Millis) | undefined;
   /** Called with what really happened, for the scenario's log. */
   readonly fact: (text: string) => void;
-  /** A run of the daemon begins. */
   readonly began: () => void;
   /** The watchdog resets the host now. */
   readonly bitten: () => void;
   /** The power went: whatever ran on the host is over. */
   readonly powerLost: () => void;
-  /** The node has left, and its host reboots as an operator asked. */
   readonly rebooting: () => void;
   /** Power went while a file was being written, and a part of it landed. */
   readonly torn: (path: string) => void;
-  readonly told: (event: ClusterEvent, scope: EventScope) => void;
   /** The daemon failed with an error that it should never meet. */
   readonly failed: (error: unknown) => void;
 }

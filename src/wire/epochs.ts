@@ -4,7 +4,6 @@ import type { Epoch, Incarnation, LedgerRecord, Member } from './types.ts';
 /** A uint64 as protobufjs hands it out: a number, or a Long above 2^53. */
 export type WireNumber = number | { readonly low: number; readonly high: number } | null | undefined;
 
-/** A malformed message; the text is for the log. */
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
@@ -76,7 +75,6 @@ export function readMember(wire: WireMember): Member {
 /** JSON of each record's value, kept: a record never changes in place, but goes to all members with every view. */
 const texts = new WeakMap<LedgerRecord, string>();
 
-/** JSON of a record's value. */
 export function valueText(record: LedgerRecord): string {
   const known = texts.get(record);
   if (known !== undefined) return known;
@@ -135,7 +133,6 @@ export function bootBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** A boot id in hex. */
 export function bootText(bytes: Uint8Array): string {
   const key = start(bytes);
   const known = textOf.get(key);
@@ -155,4 +152,14 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let place = 0; place < a.length; place++) if (a[place] !== b[place]) return false;
   return true;
+}
+
+/** Returns undefined for malformed input, for which protobufjs throws Error, RangeError or TypeError. */
+export function tryDecode<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (error instanceof Error) return undefined;
+    throw error;
+  }
 }

@@ -7,6 +7,7 @@ import {
   readMember,
   readNumber,
   readRecord,
+  tryDecode,
   writeEpoch,
   writeIncarnation,
   writeMember,
@@ -63,7 +64,6 @@ export type Request =
       /** The resource that failed, so that the service has to be recovered; empty with `partial`. */
       readonly resource: string;
       readonly reason: string;
-      /** Parts that are down while the rest of the service runs. */
       readonly partial?: readonly PartReport[];
     }
   | { readonly type: 'forward'; readonly command: string; readonly argument: string }
@@ -78,7 +78,6 @@ export type Request =
       readonly type: 'fence';
       readonly epoch: Epoch;
       readonly version: number;
-      /** Id of the fence's record. */
       readonly id: string;
       readonly node: NodeId;
       readonly step: FenceStep;
@@ -187,7 +186,7 @@ export function encodeFrame(frame: Frame): Uint8Array {
 
 /** Undefined for anything malformed. Never throws. */
 export function decodeFrame(bytes: Uint8Array): Frame | undefined {
-  try {
+  return tryDecode(() => {
     const wire = picket.Frame.decode(bytes);
     return {
       id: readNumber(wire.id),
@@ -197,10 +196,7 @@ export function decodeFrame(bytes: Uint8Array): Frame | undefined {
       to: wire.to ? readIncarnation(wire.to) : undefined,
       body: knownBody(wire),
     };
-  } catch (error) {
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
+  });
 }
 
 function writeBody(body: Frame['body']): object {

@@ -1,6 +1,14 @@
 /** Heartbeats to bytes and back. Decoding checks every range: what it returns can be trusted to be well-formed. */
 import { readAbilities, writeAbilities } from './abilities.ts';
-import { readEpoch, readIncarnation, readNumber, WireError, writeEpoch, writeIncarnation } from './epochs.ts';
+import {
+  readEpoch,
+  readIncarnation,
+  readNumber,
+  tryDecode,
+  WireError,
+  writeEpoch,
+  writeIncarnation,
+} from './epochs.ts';
 import { picket } from './messages.js';
 import type { Carrier, Echo, Heartbeat, HeartbeatState } from './types.ts';
 
@@ -48,13 +56,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
 
 /** Undefined for anything that is not a complete, sane heartbeat. Never throws. */
 export function decodeHeartbeat(bytes: Uint8Array): Heartbeat | undefined {
-  try {
-    return read(picket.Heartbeat.decode(bytes));
-  } catch (error) {
-    // protobufjs throws Error, RangeError or TypeError on garbage; WireError is ours.
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
+  return tryDecode(() => read(picket.Heartbeat.decode(bytes)));
 }
 
 function read(wire: picket.Heartbeat): Heartbeat {

@@ -1,5 +1,13 @@
 /** Encodes and decodes datagrams between nodes and witness. Decoding never throws: what is not sane is undefined. */
-import { readEpoch, readIncarnation, readNumber, WireError, writeEpoch, writeIncarnation } from './epochs.ts';
+import {
+  readEpoch,
+  readIncarnation,
+  readNumber,
+  tryDecode,
+  WireError,
+  writeEpoch,
+  writeIncarnation,
+} from './epochs.ts';
 import { picket } from './messages.js';
 import type { WitnessAnswer, WitnessRequest } from './witness-types.ts';
 
@@ -26,7 +34,7 @@ export function encodeWitnessRequest({
 }
 
 export function decodeWitnessRequest(bytes: Uint8Array): WitnessRequest | undefined {
-  return attempt(() => {
+  return tryDecode(() => {
     const wire = picket.WitnessRequest.decode(bytes);
     if (wire.node < 1) throw new WireError('no sender');
     const vote = wire.epoch
@@ -57,7 +65,7 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
 }
 
 export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefined {
-  return attempt(() => {
+  return tryDecode(() => {
     const wire = picket.WitnessAnswer.decode(bytes);
     const witness = readName(wire.witness);
     if (witness === '') throw new WireError('the witness does not say its name');
@@ -71,16 +79,6 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       holder: wire.holder ? { epoch: readEpoch(wire.holder), members: readIds(wire.holders) } : undefined,
     };
   });
-}
-
-function attempt<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    // protobufjs throws Error, RangeError or TypeError on garbage; WireError is ours.
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
 }
 
 function readIds(ids: readonly number[]): readonly number[] {

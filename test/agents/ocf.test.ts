@@ -1,8 +1,7 @@
 /** The `ocf` type against the Dummy agent of resource-agents, and agents written here for the rare answers. */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createOcfAgent } from '#src/agents/ocf.ts';
-import { timingFromMetadata } from '#src/agents/ocf-metadata.ts';
+import { createOcfAgent, timingFromMetadata } from '#src/agents/ocf.ts';
 import { type Bed, makeBed } from '#test/agents/bed.ts';
 
 let bed: Bed;

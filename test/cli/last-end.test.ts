@@ -1,6 +1,6 @@
 /** What is said of a daemon that does not run, from what `systemctl show` prints. */
 import { expect, test } from 'vitest';
-import { lastEnd } from '#src/apps/cli/doctor/last-end.ts';
+import { lastEnd } from '#src/apps/cli/doctor/host.ts';
 
 const AT = 'Fri 2026-12-25 03:10:20 UTC';
 

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { readTime } from '#src/apps/cli/report/time.ts';
+import { readTime } from '#src/apps/cli/report/command.ts';
 import { tempFolder } from '#test/api/serve.ts';
 import { pretendedTools } from '#test/report/pretended-tools.ts';
 import { type Ran, runCli } from './run-cli.ts';

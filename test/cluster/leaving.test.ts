@@ -52,6 +52,7 @@ test('while a service is in error nobody leaves, and whoever wants to is told wh
     peers: () => [],
   } as unknown as Membership;
   const departure = createDeparture({
+    nodeName: (id) => `node${id}`,
     quorum: { letGo: async () => true, watchdog: undefined },
     self: 1,
     config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),

@@ -1,7 +1,7 @@
 /** Frames survive every way in which TCP may cut a stream. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createFrameReader, encodeFrame } from '#src/host/frames.ts';
+import { createFrameReader, encodeFrame } from '#src/host/connection.ts';
 import { FRAME_LIMIT } from '#src/host/ports.ts';
 
 describe('frames', () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createUnsheltered } from '#src/host/oom-score.ts';
+import { createUnsheltered } from '#src/host/spawn.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'picket-oom-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -188,15 +188,6 @@ test('a new start of the daemon is told as such, and begins with a fresh window'
   });
 });
 
-test('the ledger can say that an incarnation left; another one of that node is not meant', () => {
-  const made = detector();
-  hear(made, 10_000);
-  made.markLeft(2, incarnation(2, 9));
-  expect(made.peer(2, 10_000)?.state).toBe('up');
-  made.markLeft(2, incarnation(2));
-  expect(made.peer(2, 10_000)?.state).toBe('left');
-});
-
 describe('a peer whose kernel refuses our heartbeats', () => {
   function heardOnBoth(fastDeath = false): Detector {
     const made = new Detector(SELF, [2], 2, { ...TIMING, fastDeath });

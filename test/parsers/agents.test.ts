@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { AgentTiming } from '#src/agents/agent.ts';
 import { parseStatusJson } from '#src/agents/drbd/status-json.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
-import { timingFromMetadata } from '#src/agents/ocf-metadata.ts';
+import { timingFromMetadata } from '#src/agents/ocf.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import { lastOutput } from '#src/fencing/drivers/output.ts';
 import type { DrbdResource } from '#src/host/ports.ts';

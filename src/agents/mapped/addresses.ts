@@ -1,5 +1,5 @@
 /** The ip type: an address that moves with its service, by the OCF agent IPaddr2. */
-import { canonicalIp, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, ipv4Bits, unusableIp } from '#src/config/address.ts';
 import type { AttributeFinding } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { attribute, ignored, NFS_LOCK, passed, wrong } from './attribute-kinds.ts';
@@ -64,10 +64,7 @@ function lengthOf(address: string): string | undefined {
 function bitsOf(mask: string): number | undefined {
   const ip = canonicalIp(mask);
   if (ip === undefined) return undefined;
-  const bits = ip
-    .split('.')
-    .map((part) => Number(part).toString(2).padStart(8, '0'))
-    .join('');
+  const bits = ipv4Bits(ip);
   return /^1*0*$/.test(bits) ? bits.replaceAll('0', '').length : undefined;
 }
 

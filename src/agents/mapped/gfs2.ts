@@ -2,15 +2,13 @@
  * Additions of GFS2 to the OCF agent Filesystem. A mount that waits for the lock manager can't be killed, so what it needs is looked at
  * before.
  */
+import { runProgram } from '#src/agents/environment.ts';
 import { isInstanceOn } from '#src/config/instances.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
-import { agentEnvironment } from '../environment.ts';
 import { blockDevice } from './block-device.ts';
 import { given } from './mapped-type.ts';
 
-/** Exit code of OCF for "not configured". */
 const NOT_CONFIGURED = 6;
 
 /** Whether the file system gets its locks from the kernel's lock manager: of the others, OCFS2 has its own. */
@@ -58,7 +56,7 @@ interface Superblock {
 
 /** Undefined when nobody could read it here: then the mount tells why. */
 async function superblock(operation: Operation): Promise<Superblock | undefined> {
-  const outcome = await run(operation, 'tunegfs2', ['-l', deviceOf(operation)]);
+  const outcome = await runProgram(operation, 'tunegfs2', ['-l', deviceOf(operation)]);
   return outcome.kind === 'exited' && outcome.code === 0 ? readSuperblock(outcome.stdout) : undefined;
 }
 
@@ -94,7 +92,7 @@ async function withJournals(
   operation: Operation,
   result: Extract<OperationResult, { ok: false }>,
 ): Promise<OperationResult> {
-  const outcome = await run(operation, 'gfs2_edit', ['-p', 'journals', deviceOf(operation)]);
+  const outcome = await runProgram(operation, 'gfs2_edit', ['-p', 'journals', deviceOf(operation)]);
   const count = outcome.kind === 'exited' ? countJournals(outcome.stdout) : 0;
   if (count === 0) return result;
   const { mountpoint = '' } = operation.resource.attributes;
@@ -109,9 +107,4 @@ export function countJournals(told: string): number {
 
 function deviceOf({ resource }: Pick<Operation, 'resource'>): string {
   return blockDevice(resource.attributes['device']?.trim() ?? '');
-}
-
-function run(operation: Operation, file: string, args: readonly string[]): Promise<CommandOutcome> {
-  const { ports, timeout, started, cancel } = operation;
-  return ports.commands.run({ file, args, env: agentEnvironment(operation), timeout, started }, cancel);
 }

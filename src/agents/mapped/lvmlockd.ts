@@ -2,14 +2,13 @@
  * Additions of shared volume groups to the OCF agent LVM-activate, which only uses lvmlockd: that runs before the first group is
  * activated here, and has given all its locks back after the last one.
  */
+import { runProgram } from '#src/agents/environment.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
-import { agentEnvironment } from '../environment.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { callSystemctl, systemctlReason } from '../systemctl.ts';
 import { groupOf } from './volumes.ts';
 
-/** Lockspaces that this host's kernel has. */
 const LOCKSPACES = '/sys/kernel/dlm';
 /** The lockspace of all volume groups; each has one of its own besides. */
 const GLOBAL = 'lvm_global';
@@ -42,13 +41,10 @@ async function begin(operation: Operation): Promise<string | undefined> {
  * refused by LVM. The result says why there are none; undefined also when nobody can tell: the agent does, then.
  */
 async function giveLocks(operation: Operation): Promise<string | undefined> {
-  const { ports, timeout, started, cancel, resource } = operation;
+  const { timeout, resource } = operation;
   const group = groupOf(resource.attributes, resource.name);
   const run = (file: string, ...args: readonly string[]): Promise<CommandOutcome> =>
-    ports.commands.run(
-      { file, args, env: agentEnvironment(operation), timeout: timeout / 3, started },
-      cancel,
-    );
+    runProgram({ ...operation, timeout: timeout / 3 }, file, args);
   const hasNone = async (): Promise<boolean> => {
     const outcome = await run('vgs', '--noheadings', '-o', 'vg_lock_type', '--', group);
     return outcome.kind === 'exited' && outcome.code === 0 && /^(none)?$/.test(outcome.stdout.trim());
@@ -63,11 +59,10 @@ async function giveLocks(operation: Operation): Promise<string | undefined> {
 
 /** lvmlockd keeps the lockspace of all groups, and a node that has one can't leave the cluster. */
 async function end(operation: Operation): Promise<OperationResult> {
-  const { ports, timeout, started, cancel } = operation;
+  const { ports } = operation;
   const left = (await ports.files.list(LOCKSPACES).catch(() => [])).filter((name) => name.startsWith('lvm_'));
   if (left.length !== 1 || left[0] !== GLOBAL) return { ok: true };
   // What fails here is tried again by the next stop; until then the node says what keeps it.
-  const command = { file: 'lvmlockctl', args: ['--stop-lockspaces'], env: agentEnvironment(operation) };
-  await ports.commands.run({ ...command, timeout, started }, cancel);
+  await runProgram(operation, 'lvmlockctl', ['--stop-lockspaces']);
   return { ok: true };
 }

@@ -3,8 +3,9 @@
  * shared on both nodes for that time. It stays so where the guest has arrived, and keeps a start elsewhere away all the same, as that asks
  * for the whole lock.
  */
+import { runProgram } from '#src/agents/environment.ts';
+import { resultOf } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
-import { agentEnvironment } from '../environment.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { given } from './mapped-type.ts';
 import { groupOf } from './volumes.ts';
@@ -23,22 +24,10 @@ export function movingVolumes(agent: Agent): Agent {
 }
 
 async function lend(operation: Operation): Promise<OperationResult> {
-  const { ports, resource, timeout, started, cancel } = operation;
+  const { resource, timeout } = operation;
   const group = groupOf(resource.attributes, resource.name);
   const volume = given(resource.attributes, 'lv_name');
   const [file, name] = volume === undefined ? ['vgchange', group] : ['lvchange', `${group}/${volume}`];
-  const command = {
-    file,
-    args: ['--activate', 'sy', name],
-    env: agentEnvironment(operation),
-    timeout,
-    started,
-  };
-  const outcome = await ports.commands.run(command, cancel);
-  if (outcome.kind === 'exited' && outcome.code === 0) return { ok: true };
-  return {
-    ok: false,
-    reason: explainOutcome(file, outcome, timeout),
-    timedOut: outcome.kind === 'timed-out',
-  };
+  const outcome = await runProgram(operation, file, ['--activate', 'sy', name]);
+  return resultOf(outcome, () => explainOutcome(file, outcome, timeout));
 }

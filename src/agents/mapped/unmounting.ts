@@ -6,10 +6,9 @@
  * other mounts that must go are found here, by the device's number.
  */
 
+import { runProgram } from '#src/agents/environment.ts';
 import { explainOutcome, failedByHost } from '#src/agents/outcome-messages.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
-import { agentEnvironment } from '../environment.ts';
 import { isOn } from './attribute-kinds.ts';
 import { isWithin, type Mount, readMounts } from './mount-table.ts';
 
@@ -56,7 +55,7 @@ async function unmount(agent: Agent, operation: Operation, mountpoint: string): 
   const result = await agent.stop({ ...operation, resource: { ...resource, attributes } });
   if (!result.ok || !(await isMounted(operation, mountpoint))) return result;
   // The agent takes the path for a pattern, and overlooks one with brackets or a star in it.
-  const outcome = await run(operation, 'umount', ['--', mountpoint]);
+  const outcome = await runProgram(operation, 'umount', ['--', mountpoint]);
   if (!(await isMounted(operation, mountpoint))) return { ok: true };
   const why = explainOutcome('umount', outcome, operation.timeout);
   return { ok: false, reason: `${mountpoint} is still mounted: ${why}`, timedOut: false };
@@ -78,11 +77,11 @@ function elsewhere(mounts: readonly Mount[], own: string): readonly (Mount & { r
 /** The mount point as the kernel lists it, without symbolic links. */
 export async function folderOf(operation: Operation): Promise<string> {
   const folder = operation.resource.attributes['mountpoint']?.trim() ?? '';
-  const outcome = await run(operation, 'readlink', ['--canonicalize-missing', '--no-newline', '--', folder]);
+  const outcome = await runProgram(operation, 'readlink', [
+    '--canonicalize-missing',
+    '--no-newline',
+    '--',
+    folder,
+  ]);
   return outcome.kind === 'exited' && outcome.code === 0 && outcome.stdout !== '' ? outcome.stdout : folder;
-}
-
-function run(operation: Operation, file: string, args: readonly string[]): Promise<CommandOutcome> {
-  const { ports, timeout, started, cancel } = operation;
-  return ports.commands.run({ file, args, env: agentEnvironment(operation), timeout, started }, cancel);
 }

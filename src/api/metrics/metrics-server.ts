@@ -3,21 +3,15 @@
  * is: what it tells, everyone may know who reaches the address.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Address, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { ReadControl } from '../operations.ts';
 import { limitClients } from '../places.ts';
 import { METRICS_TYPE } from './exposition.ts';
 import { renderMetrics } from './metrics.ts';
 
-export interface MetricsAddress {
-  /** An IPv4 or IPv6 address. */
-  readonly host: string;
-  readonly port: number;
-}
-
 export interface MetricsServerOptions {
   readonly control: Pick<ReadControl, 'status' | 'events'>;
-  readonly address: MetricsAddress;
+  readonly address: Address;
   readonly clock: Clock;
   readonly log: Log;
 }

@@ -1,10 +1,20 @@
 /** What the status document says, as metrics. Pure. */
-import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+
+import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
+import type {
+  DegradedStatus,
+  NodeStatus,
+  Percentiles,
+  ServiceStatus,
+  StatusDocument,
+  TimingStatus,
+} from '#src/api/types/status.ts';
 import { METRICS } from './catalogue.ts';
 import { type Metric, metric, type Sample, seconds, stateSamples } from './exposition.ts';
-import { fenceMetrics } from './fence-metrics.ts';
-import { degradedMetrics, serviceMetrics } from './service-metrics.ts';
-import { timingMetrics } from './timing-metrics.ts';
+
+const FENCE_STATES = METRICS.last_fence_state.labels.state;
+
+const SERVICE_STATES = METRICS.service_state.labels.state;
 
 export function statusMetrics(status: StatusDocument): readonly Metric[] {
   return [
@@ -99,6 +109,149 @@ function nodeMetrics(nodes: readonly NodeStatus[]): readonly Metric[] {
         .flatMap(({ name, links }) =>
           links.map((link) => ({ labels: { node: name, link: link.name }, value: link.up })),
         ),
+    ),
+  ];
+}
+
+/** The last fence of each node, and the last failover, as metrics. */
+function fenceMetrics({
+  fences,
+  lastFailover,
+}: Pick<StatusDocument, 'fences' | 'lastFailover'>): readonly Metric[] {
+  const last = lastFences(fences);
+  const each = (value: (fence: FenceStatus) => number): readonly Sample<'node'>[] =>
+    last.map((fence) => ({ labels: { node: fence.node }, value: value(fence) }));
+  return [
+    metric(
+      'last_fence_state',
+      last.flatMap(({ node, state }) => stateSamples({ node }, FENCE_STATES, state)),
+    ),
+    metric(
+      'last_fence_timestamp_seconds',
+      each(({ began }) => seconds(began)),
+    ),
+    metric(
+      'last_fence_failed_attempts',
+      each(({ attempts }) => attempts),
+    ),
+    metric('last_failover_seconds', lastFailover === undefined ? [] : phaseSamples(lastFailover)),
+  ];
+}
+
+function phaseSamples({
+  node,
+  notice,
+  delay,
+  fence,
+  start,
+}: FailoverStatus): readonly Sample<'node' | 'phase'>[] {
+  return Object.entries({ notice, delay, fence, start }).flatMap(([phase, ms]) =>
+    ms === null ? [] : [{ labels: { node, phase }, value: seconds(ms) }],
+  );
+}
+
+/** `fences` has the newest first. */
+function lastFences(fences: readonly FenceStatus[]): readonly FenceStatus[] {
+  return fences.filter(({ node }, index) => fences.findIndex((one) => one.node === node) === index);
+}
+
+/** Heartbeats as this node hears them, like `picket status --timing`. */
+function timingMetrics({ nodes, timing }: StatusDocument): readonly Metric[] {
+  const silence = metric(
+    'heartbeat_age_seconds',
+    nodes.flatMap(({ name, links, local }) =>
+      links.flatMap((link) =>
+        local || link.silentFor === null
+          ? []
+          : [{ labels: { node: name, link: link.name }, value: seconds(link.silentFor) }],
+      ),
+    ),
+  );
+  if (timing === undefined) return [silence];
+  const { keepalive, warntime, deadtime, longestPause, failedSends } = timing;
+  return [
+    silence,
+    metric(
+      'heartbeat_late_seconds',
+      percentiles(timing, ({ late }) => late),
+    ),
+    metric(
+      'heartbeat_round_trip_seconds',
+      percentiles(timing, ({ roundTrip }) => roundTrip),
+    ),
+    metric(
+      'heartbeat_limit_seconds',
+      Object.entries({ keepalive, warntime, deadtime }).map(([limit, ms]) => ({
+        labels: { limit },
+        value: seconds(ms),
+      })),
+    ),
+    metric('heartbeats_unsent_total', [{ value: failedSends }]),
+    metric('daemon_longest_pause_seconds', [{ value: seconds(longestPause) }]),
+  ];
+}
+
+function percentiles(
+  { links }: TimingStatus,
+  of: (link: TimingStatus['links'][number]) => Percentiles,
+): readonly Sample<'node' | 'link' | 'percentile'>[] {
+  return links.flatMap((one) => {
+    const { count, p50, p99, max } = of(one);
+    if (count === 0) return [];
+    return Object.entries({ 50: p50, 99: p99, 100: max }).map(([percentile, ms]) => ({
+      labels: { node: one.node, link: one.link, percentile },
+      value: seconds(ms),
+    }));
+  });
+}
+
+// Services as metrics. Pure. A service has about 17 series, whatever happens to it.
+
+function serviceMetrics(services: readonly ServiceStatus[]): readonly Metric[] {
+  const each = (value: (service: ServiceStatus) => number | boolean): readonly Sample<'service'>[] =>
+    services.map((service) => ({ labels: { service: service.id }, value: value(service) }));
+  return [
+    metric(
+      'service_state',
+      services.flatMap(({ id, state }) => stateSamples({ service: id }, SERVICE_STATES, state)),
+    ),
+    metric(
+      'service_owner',
+      services.flatMap(({ id, owner }) =>
+        owner === null ? [] : [{ labels: { service: id, node: owner }, value: 1 }],
+      ),
+    ),
+    metric(
+      'service_frozen',
+      each(({ frozen }) => frozen),
+    ),
+    metric(
+      'service_restarts',
+      each(({ restarts }) => restarts),
+    ),
+    metric(
+      'service_failures_in_a_row',
+      each(({ unsteady }) => unsteady?.count ?? 0),
+    ),
+    metric(
+      'service_parts_down',
+      each(({ partial }) => partial?.length ?? 0),
+    ),
+  ];
+}
+
+/** Only the node that runs them tells of them. */
+function degradedMetrics(degraded: readonly DegradedStatus[] = []): readonly Metric[] {
+  return [
+    metric(
+      'resource_degraded',
+      degraded.map(({ service, resource }) => ({ labels: { service, resource }, value: 1 })),
+    ),
+    metric(
+      'drbd_resync_ratio',
+      degraded.flatMap(({ service, resource, percent }) =>
+        percent === null ? [] : [{ labels: { service, resource }, value: percent / 100 }],
+      ),
     ),
   ];
 }

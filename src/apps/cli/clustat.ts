@@ -2,7 +2,7 @@
 
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { noSuchService } from '#src/config/no-service.ts';
+import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
 import { pause } from '#src/host/ports.ts';
@@ -10,7 +10,6 @@ import { VERSION } from '#src/wire/version.ts';
 import { clustatText } from './clustat-text.ts';
 import { type ClustatView, clustatView, memberExit, serviceExit } from './clustat-view.ts';
 import { clustatXml } from './clustat-xml.ts';
-import { withPrefix } from './clusvcadm-request.ts';
 import { getopt } from './getopt.ts';
 import { run } from './run.ts';
 import { socketPath } from './socket-path.ts';
@@ -56,7 +55,6 @@ await run('clustat', async () => {
   }
 });
 
-/** The options, or the exit code when there is nothing to show. */
 function readOptions(args: readonly string[]): Options | number {
   const options: Options = {
     member: undefined,
@@ -88,7 +86,7 @@ function readOptions(args: readonly string[]): Options | number {
         options.member = value;
         break;
       case 's':
-        options.service = withPrefix(value);
+        options.service = serviceId(value);
         break;
       case 'l':
         options.long = true;

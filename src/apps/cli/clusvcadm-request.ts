@@ -1,6 +1,7 @@
 /** Reads a clusvcadm command line with rgmanager's options; the last operation wins. Pure. */
 
 import type { ServiceVerb } from '#src/api/types/commands.ts';
+import { serviceId } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { getopt } from './getopt.ts';
 
@@ -77,12 +78,7 @@ export function readRequest(args: readonly string[]): Request {
   if (verb === undefined || action === undefined) return { kind: 'usage', messages: [] };
   if (verb === 'migrate' && node === undefined)
     return { kind: 'conflict', message: 'Migration requires a target cluster member' };
-  return { kind: 'order', verb, action, service: withPrefix(order[1]), node, byDomain, quiet };
-}
-
-/** rgmanager's rule: a name without a type means a service. */
-export function withPrefix(name: string): string {
-  return name.includes(':') ? name : `service:${name}`;
+  return { kind: 'order', verb, action, service: serviceId(order[1]), node, byDomain, quiet };
 }
 
 export type NodeMatch =

@@ -11,6 +11,7 @@ import { diffLines } from './config-diff-text.ts';
 import { readConfig } from './given-file.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
+import { type End, subcommand } from './subcommand.ts';
 import { print, printError, printFile, width } from './terminal.ts';
 import { user } from './user.ts';
 
@@ -21,30 +22,21 @@ interface Options {
   readonly file?: boolean;
 }
 
-/** `end` runs work that needs the daemon, and keeps its exit code. */
-export function declareConfig(
-  config: Command,
-  end: (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>,
-): void {
+export function declareConfig(config: Command, end: End): void {
   const declare = (usage: string, summary: string, example: string): Command =>
-    config
-      .command(usage)
-      .description(summary)
-      .option('--json', 'print JSON')
-      .addHelpText('after', `\nExample:\n  picket config ${example}`);
+    subcommand(config, usage, summary, `config ${example}`);
 
   declare('show [version]', 'print cluster.xml as it is in force, without passwords', 'show').action(
-    async (version: string | undefined, options: Options, command: Command) => {
-      await end(command, (client) => show(client, version, options));
-    },
+    (version: string | undefined, options: Options, command: Command) =>
+      end(command, (client) => show(client, version, options)),
   );
   declare(
     'diff <file>',
     'what putting a file in force would stop and start; nothing is touched',
     'diff ./cluster.xml',
-  ).action(async (file: string, options: Options, command: Command) => {
-    await end(command, (client) => diff(client, file, options));
-  });
+  ).action((file: string, options: Options, command: Command) =>
+    end(command, (client) => diff(client, file, options)),
+  );
   declare(
     'push <file>',
     'put a file in force on all nodes, or on none; only what it touches restarts',
@@ -52,9 +44,9 @@ export function declareConfig(
   )
     .option('-m, --message <why>', 'why, for the history')
     .option('-q, --quiet', 'no progress lines')
-    .action(async (file: string, options: Options, command: Command) => {
-      await end(command, (client) => push(client, file, options));
-    });
+    .action((file: string, options: Options, command: Command) =>
+      end(command, (client) => push(client, file, options)),
+    );
   declare(
     'restore [version]',
     'put an earlier version in force again, with its passwords, under the next number',
@@ -66,13 +58,11 @@ export function declareConfig(
     )
     .option('-m, --message <why>', 'why, for the history')
     .option('-q, --quiet', 'no progress lines')
-    .action(async (version: string | undefined, options: Options, command: Command) => {
-      await end(command, (client) => restore(client, version, options));
-    });
+    .action((version: string | undefined, options: Options, command: Command) =>
+      end(command, (client) => restore(client, version, options)),
+    );
   declare('history', 'versions that were in force: when, by whom, why', 'history').action(
-    async (options: Options, command: Command) => {
-      await end(command, (client) => history(client, options));
-    },
+    (options: Options, command: Command) => end(command, (client) => history(client, options)),
   );
 }
 
@@ -129,7 +119,6 @@ async function restore(client: ControlClient, wanted: string | undefined, option
   return changeConfig(client, options, (person) => client.config.restore({ version, ...person }));
 }
 
-/** Changes the configuration with progress lines, and prints the result. */
 export async function changeConfig(
   client: ControlClient,
   { json, quiet, message: why = '' }: Pick<Options, 'json' | 'quiet' | 'message'>,

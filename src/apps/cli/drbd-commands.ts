@@ -6,11 +6,9 @@ import { requireNode } from './given-node.ts';
 import { type AskOptions, askForName } from './node-commands.ts';
 import { CliError } from './run.ts';
 import { report } from './service-command.ts';
+import type { End } from './subcommand.ts';
 import { user } from './user.ts';
 
-type End = (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>;
-
-/** `end` runs work that needs the daemon, and keeps its exit code. */
 export function declareDrbd(program: Command, end: End): void {
   program
     .command('drbd')
@@ -20,9 +18,9 @@ export function declareDrbd(program: Command, end: End): void {
     .option('-y, --yes', "don't ask")
     .option('--json', 'print the answer as one JSON object')
     .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
-    .action(async (resource: string, node: string, _options: unknown, command: Command) => {
-      await end(command, (client) => useData(client, resource, node, command.opts()));
-    });
+    .action((resource: string, node: string, _options: unknown, command: Command) =>
+      end(command, (client) => useData(client, resource, node, command.opts())),
+    );
 }
 
 async function useData(

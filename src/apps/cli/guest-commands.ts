@@ -3,11 +3,12 @@ import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import type { GuestAddResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { columns } from '#src/views/columns.ts';
-import { doctorLines, findingLines, guestRows } from './guest-text.ts';
+import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { CliError } from './run.ts';
+import { type End, subcommand } from './subcommand.ts';
 import { palette, print, printError, width } from './terminal.ts';
 import { user } from './user.ts';
 
@@ -21,27 +22,18 @@ export interface GuestAddOptions {
   readonly yes?: boolean;
 }
 
-type End = (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>;
-
-/** `end` runs work that needs the daemon, and keeps its exit code. */
 export function declareGuest(program: Command, end: End): void {
   const guest = program.command('guest').description('guests of libvirt on all nodes');
-  const declare = (parent: Command, usage: string, summary: string, example: string): Command =>
-    parent
-      .command(usage)
-      .description(summary)
-      .option('--json', 'print JSON')
-      .addHelpText('after', `\nExample:\n  picket ${example}`);
 
-  declare(
+  subcommand(
     guest,
     'list',
     'all guests: managed or not, where they run, which nodes could',
     'guest list',
-  ).action(async (options: { readonly json?: boolean }, command: Command) => {
-    await end(command, (client) => list(client, options));
-  });
-  declare(
+  ).action((options: { readonly json?: boolean }, command: Command) =>
+    end(command, (client) => list(client, options)),
+  );
+  subcommand(
     guest,
     'add <name>',
     'look after a guest that libvirt knows: checks all nodes, shows the change, asks',
@@ -53,17 +45,17 @@ export function declareGuest(program: Command, end: End): void {
     .option('--dry-run', 'change nothing')
     .option('--force', 'also when something speaks against it on a node')
     .option('-y, --yes', "don't ask")
-    .action(async (name: string, options: GuestAddOptions, command: Command) => {
-      await end(command, (client) => guestAddCommand(client, name, options));
-    });
+    .action((name: string, options: GuestAddOptions, command: Command) =>
+      end(command, (client) => guestAddCommand(client, name, options)),
+    );
   guest
     .command('may-start <name>', { hidden: true })
     .description('for the hook of libvirt: exit code 0 when the guest may start on this node now')
     .option('--coming', 'as a copy that a live migration brings')
-    .action(async (name: string, { coming }: { readonly coming?: boolean }, command: Command) => {
-      await end(command, (client) => mayStart(client, name, coming === true));
-    });
-  declare(
+    .action((name: string, { coming }: { readonly coming?: boolean }, command: Command) =>
+      end(command, (client) => mayStart(client, name, coming === true)),
+    );
+  subcommand(
     program,
     'doctor [guest...]',
     'what is wrong, on all nodes, and the command that helps; of guests: what keeps them from running',
@@ -171,4 +163,70 @@ async function confirmed(yes: boolean): Promise<boolean> {
     terminal.close();
   });
   return /^y(?:es)?$/i.test((await promise).trim());
+}
+
+// Guests and what was found about them as text.
+
+function guestRows(guests: readonly GuestReport[], look: Palette): readonly (readonly Cell[])[] {
+  const head = ['Guest', 'Service', 'Runs on', 'Known on', 'Could run on'].map((text) => ({
+    text,
+    paint: look.dim,
+  }));
+  const rows = guests.map((guest): readonly Cell[] => {
+    const up = guest.on.filter(({ state }) => state !== 'off');
+    const runs = up.map(({ node, state }) => (state === 'running' ? node : `${node} (${state})`));
+    return [
+      { text: guest.name },
+      { text: guest.service ?? '-' },
+      { text: runs.join(', ') || '-', ...(up.length > 1 && { paint: look.bad }) },
+      { text: guest.on.map(({ node }) => node).join(', ') || '-' },
+      {
+        text:
+          guest.nodes
+            .filter(({ starts }) => starts)
+            .map(({ node }) => node)
+            .join(', ') || 'none',
+      },
+    ];
+  });
+  return [head, ...rows];
+}
+
+function findingLines(guest: GuestReport, look: Palette): readonly string[] {
+  return [
+    ...guest.findings.flatMap((one) => lines(one, look)),
+    ...guest.nodes.flatMap(({ node, starts, migrates, findings }) => [
+      `  ${node}: ${verdict(starts, migrates, look)}`,
+      ...findings.flatMap((one) => lines(one, look).map((line) => `  ${line}`)),
+    ]),
+  ];
+}
+
+function verdict(starts: boolean, migrates: boolean, look: Palette): string {
+  if (!starts) return look.bad("can't run there");
+  return migrates ? look.good('can run and migrate there') : look.careful('can run there, not migrate');
+}
+
+function lines({ severity, text, fix }: Finding, look: Palette): readonly string[] {
+  const word = severity === 'error' ? look.bad('error') : look.careful('warning');
+  return [`  ${word}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${look.dim(oneLine(fix))}`])];
+}
+
+function doctorLines(
+  nodes: GuestsResult['nodes'],
+  guests: readonly GuestReport[],
+  look: Palette,
+): readonly string[] {
+  const none = guests.length === 0 ? ['no guest is managed: picket guest add NAME'] : [];
+  return [
+    ...nodes.flatMap(({ node, problem, findings }) => [
+      ...(problem === '' ? [] : [`${node}: ${look.bad(oneLine(problem))}`]),
+      ...(findings.length === 0 ? [] : [`${node}:`, ...findings.flatMap((one) => lines(one, look))]),
+    ]),
+    ...none,
+    ...guests.flatMap((guest) => [
+      `${look.heading(guest.name)} (${guest.service ?? 'not managed'})`,
+      ...findingLines(guest, look),
+    ]),
+  ];
 }

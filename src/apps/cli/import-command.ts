@@ -2,6 +2,7 @@
 import { basename, dirname, join } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import type { GivenAddress } from '#src/config/import/addresses.ts';
 import { explainAuthkeys } from '#src/config/import/authkeys.ts';
 import { type Finding, formatFinding } from '#src/config/import/findings.ts';
 import { readDirectives, type SourceText } from '#src/config/import/ha-cf-lines.ts';
@@ -32,7 +33,6 @@ export interface ImportCommandOptions {
   readonly fencing?: boolean;
 }
 
-/** Folder for the files on the nodes. */
 const FOLDER = '/etc/picket';
 const KEY_FILE = 'authkey';
 const ONLY_OWNER = 0o600;
@@ -193,11 +193,7 @@ async function readStonithFile(files: Files, haCf: SourceText): Promise<SourceTe
   return readText(files, path);
 }
 
-function readAddress(text: string): {
-  readonly node: string;
-  readonly link: string | undefined;
-  readonly ip: string;
-} {
+function readAddress(text: string): GivenAddress {
   const found = /^([^=/]+)(?:\/([^=]+))?=(.+)$/.exec(text);
   if (found === null) throw new CliError(`--address must be NODE=IP or NODE/LINK=IP, not "${text}"`, 2);
   return { node: found[1] ?? '', link: found[2], ip: found[3] ?? '' };

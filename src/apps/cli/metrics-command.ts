@@ -1,13 +1,10 @@
 /** `picket metrics`: what Prometheus would read, for the textfile collector of its node_exporter. */
 import type { Command } from 'commander';
-import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { metricsText, up } from '#src/api/metrics/exposition.ts';
+import type { End } from './subcommand.ts';
 import { print } from './terminal.ts';
 
-type End = (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>;
-
-/** `end` runs work that needs the daemon, and keeps its exit code. */
 export function declareMetrics(program: Command, end: End): void {
   program
     .command('metrics')

@@ -7,28 +7,23 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { CliError } from './run.ts';
+import type { End } from './subcommand.ts';
 import { print } from './terminal.ts';
 
 type Kind = 'services' | 'nodes';
 
-/** `end` runs work that needs the daemon, and keeps its exit code. */
-export function declareForPackages(
-  program: Command,
-  end: (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>,
-): void {
+export function declareForPackages(program: Command, end: End): void {
   program
     .command('may-leave', { hidden: true })
     .description('exit code 1, with the reasons, when a service would keep this node from leaving')
-    .action(async (_options: unknown, command: Command) => {
-      await end(command, mayLeave);
-    });
+    .action((_options: unknown, command: Command) => end(command, mayLeave));
   program
     .command('names', { hidden: true })
     .description('for completion: one name a line, nothing without a daemon')
     .addArgument(new Argument('<kind>').choices(['services', 'nodes']))
-    .action(async (kind: Kind, _options: unknown, command: Command) => {
-      await end(command, (client) => names(client, kind));
-    });
+    .action((kind: Kind, _options: unknown, command: Command) =>
+      end(command, (client) => names(client, kind)),
+    );
 }
 
 /** Exit code 3 when no daemon answers: then nothing is known. */

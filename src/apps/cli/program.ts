@@ -1,6 +1,6 @@
 /** The subcommands of `picket`: each is declared here, and loaded only when it is called, so that `picket status` starts fast. */
 import { Command } from 'commander';
-import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 import { VERSION } from '#src/wire/version.ts';
@@ -19,6 +19,7 @@ import { declareInit, declareNode, declareService } from './setup/declare.ts';
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
+import { subcommand } from './subcommand.ts';
 import { print } from './terminal.ts';
 import { declareTest } from './test-command.ts';
 import { declareWeb } from './web/declare.ts';
@@ -34,10 +35,8 @@ interface FenceOptions {
   readonly test?: boolean;
 }
 
-/** Of the command that ran. */
 let exitCode = 0;
 
-/** The whole program, and the exit code of what it has run. */
 export function createProgram(): { readonly program: Command; readonly exitCode: () => number } {
   return { program: build(), exitCode: () => exitCode };
 }
@@ -57,9 +56,7 @@ function build(): Command {
     .showSuggestionAfterError()
     .exitOverride();
 
-  declareInit(program, (code) => {
-    exitCode = code;
-  });
+  declareInit(program, setExitCode);
 
   subcommand(program, 'status', 'show nodes, services, and what the cluster waits for')
     .option('--all', 'every node, device, service and fence, however many')
@@ -114,15 +111,9 @@ function build(): Command {
   declareDrbd(program, end);
   declareMetrics(program, end);
   declareForPackages(program, end);
-  declareReport(program, (code) => {
-    exitCode = code;
-  });
-  declareSimulate(program, (code) => {
-    exitCode = code;
-  });
-  declareWeb(program, (code) => {
-    exitCode = code;
-  });
+  declareReport(program, setExitCode);
+  declareSimulate(program, setExitCode);
+  declareWeb(program, setExitCode);
 
   subcommand(program, 'fence <node>', 'cut a node off by its fence devices; what it runs is lost')
     .option('--off', 'leave it powered off')
@@ -243,9 +234,7 @@ function build(): Command {
       exitCode = await keygenCommand(file, options);
     });
 
-  declareTest(program, (code) => {
-    exitCode = code;
-  });
+  declareTest(program, setExitCode);
 
   program
     .command('demo')
@@ -260,14 +249,12 @@ function build(): Command {
   return program;
 }
 
-function subcommand(program: Command, usage: string, summary: string): Command {
-  return program.command(usage).description(summary).option('--json', 'print JSON');
+function setExitCode(code: number): void {
+  exitCode = code;
 }
 
-type Work = (client: ReturnType<typeof createControlClient>) => Promise<number>;
-
 /** Runs work that needs the daemon, and keeps its exit code; with --json a failure is printed as JSON, too. */
-async function end(command: Command, work: Work): Promise<void> {
+async function end(command: Command, work: (client: ControlClient) => Promise<number>): Promise<void> {
   const options = command.optsWithGlobals<CommonOptions>();
   try {
     exitCode = await work(createControlClient(socketPath(options.socket)));

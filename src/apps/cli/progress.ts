@@ -13,7 +13,6 @@ export async function withProgress<T>(
   client: ControlClient,
   concerns: (event: ClusterEvent) => boolean,
   operation: () => Promise<T>,
-  show: (event: ClusterEvent) => void = (event) => printError(`  ${oneLine(event.message)}`),
 ): Promise<T> {
   const leaving = new AbortController();
   let following: Promise<void> = Promise.resolve();
@@ -21,7 +20,7 @@ export async function withProgress<T>(
     const options = { signal: leaving.signal, connected: ready };
     following = client
       .follow(options, (event) => {
-        if (concerns(event)) show(event);
+        if (concerns(event)) printError(`  ${oneLine(event.message)}`);
       })
       .catch(() => {})
       .finally(ready);

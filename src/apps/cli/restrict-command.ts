@@ -6,6 +6,7 @@ import { nodeAsNamed } from './given-node.ts';
 import { withProgress } from './progress.ts';
 import type { RebootOptions } from './reboot-command.ts';
 import { type OrderOptions, report } from './service-command.ts';
+import { type End, subcommand } from './subcommand.ts';
 import { user } from './user.ts';
 
 interface StandbyOptions extends OrderOptions {
@@ -13,19 +14,9 @@ interface StandbyOptions extends OrderOptions {
   readonly stop?: boolean;
 }
 
-/** `end` runs work that needs the daemon, and keeps its exit code. */
-export function declareRestrict(
-  program: Command,
-  end: (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>,
-): void {
-  const declare = (usage: string, summary: string, example: string): Command =>
-    program
-      .command(usage)
-      .description(summary)
-      .option('--json', 'print JSON')
-      .addHelpText('after', `\nExample:\n  picket ${example}`);
-
-  declare(
+export function declareRestrict(program: Command, end: End): void {
+  subcommand(
+    program,
     'standby <node>',
     'move everything away from a node and place nothing there, until online',
     'standby node2 --wait',
@@ -33,11 +24,12 @@ export function declareRestrict(
     .option('-w, --wait', 'come back when all that can move has moved')
     .option('--stop', 'stop what no other node can take')
     .option('-q, --quiet', 'no progress lines')
-    .action(async (node: string, options: StandbyOptions, command: Command) => {
-      await end(command, (client) => standby(client, node, options));
-    });
+    .action((node: string, options: StandbyOptions, command: Command) =>
+      end(command, (client) => standby(client, node, options)),
+    );
 
-  declare(
+  subcommand(
+    program,
     'reboot <node>',
     'move everything away from a node, reboot it, and take it back when it has booted',
     'reboot node2',
@@ -51,7 +43,8 @@ export function declareRestrict(
       await end(command, (client) => rebootCommand(client, node, options));
     });
 
-  declare(
+  subcommand(
+    program,
     'online <node>',
     'end standby; let in a node that stays out after too many fences',
     'online node2',
@@ -66,12 +59,17 @@ export function declareRestrict(
     ['lock', 'start nothing until unlock; stops, checks and restarts in place go on'],
     ['unlock', 'end lock; what waits is started'],
   ] as const) {
-    declare(verb, summary, verb).action(async (options: OrderOptions, command: Command) => {
-      await end(command, (client) => say(client, { verb }, 'cluster', options));
-    });
+    subcommand(program, verb, summary, verb).action((options: OrderOptions, command: Command) =>
+      end(command, (client) => say(client, { verb }, 'cluster', options)),
+    );
   }
 
-  declare('maintenance', 'leave all services alone (on), or look after them again (off)', 'maintenance on')
+  subcommand(
+    program,
+    'maintenance',
+    'leave all services alone (on), or look after them again (off)',
+    'maintenance on',
+  )
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action(async (state: 'on' | 'off', options: OrderOptions, command: Command) => {
       const verb = state === 'on' ? 'maintenance-on' : 'maintenance-off';

@@ -4,7 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { loadServices, type ServicesOfFile } from '#src/config/load-services.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { serviceNear } from '#src/config/no-service.ts';
+import { serviceId, serviceNear } from '#src/config/no-service.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { Files } from '#src/host/ports.ts';
@@ -35,7 +35,7 @@ export function findService(
   path: string,
   here?: string,
 ): ServiceConfig {
-  const id = idOf(wanted);
+  const id = serviceId(wanted);
   const instances = services.filter(({ instanceOf }) => instanceOf === id);
   const found =
     services.find((service) => service.id === id) ??
@@ -60,15 +60,11 @@ export async function fileInForce(
   const { stored, changing, version } = await client.config.show();
   if (stored === undefined)
     throw new CliError('this picketd does not say where it keeps cluster.xml: name a file');
-  const id = idOf(wanted);
+  const id = serviceId(wanted);
   if (!changing.includes(id)) return stored;
   const before = (await client.config.history()).find((one) => one.version < version);
   const earlier = before && (await client.config.show(before.version)).stored;
   if (earlier === undefined) return stored;
   const { services } = await readTestFile(files, earlier);
   return services.some((service) => service.id === id) ? earlier : stored;
-}
-
-function idOf(wanted: string): string {
-  return wanted.includes(':') ? wanted : `service:${wanted}`;
 }

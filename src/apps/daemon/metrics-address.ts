@@ -1,11 +1,11 @@
 /** The setting for metrics over TCP: `[ADDRESS:]PORT`. */
 import { isIP } from 'node:net';
-import type { MetricsAddress } from '#src/api/metrics/metrics-server.ts';
+import type { Address } from '#src/host/ports.ts';
 
 const LOOPBACK = '127.0.0.1';
 
 /** Returns the reason when the text is no such setting; undefined when there is none. */
-export function readMetricsAddress(text: string | undefined): MetricsAddress | string | undefined {
+export function readMetricsAddress(text: string | undefined): Address | string | undefined {
   if (text === undefined || text === '') return undefined;
   const [, address = LOOPBACK, digits = ''] = /^(?:(.*):)?(\d+)$/s.exec(text) ?? [];
   const host = address.replace(/^\[(.*)\]$/, '$1');

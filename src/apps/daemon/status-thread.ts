@@ -4,11 +4,10 @@
  * it; then another one begins.
  */
 import { Worker } from 'node:worker_threads';
-import type { MetricsAddress } from '#src/api/metrics/metrics-server.ts';
 import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote } from '#src/api/remote-control.ts';
 import { programFile } from '#src/host/installation.ts';
-import { type Clock, HostError, type Log, pause } from '#src/host/ports.ts';
+import { type Address, type Clock, HostError, type Log, pause } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 
 export interface StatusThread {
@@ -16,11 +15,10 @@ export interface StatusThread {
   close(): Promise<void>;
 }
 
-/** Data that the thread is started with. */
 export interface StatusTask {
   readonly socketPath: string;
   /** Where metrics are served, too; undefined: on the socket alone. */
-  readonly metrics?: MetricsAddress | undefined;
+  readonly metrics?: Address | undefined;
 }
 
 /** First message of the thread: why the socket can't be made, or nothing. */
@@ -28,9 +26,7 @@ export type Begun = string | undefined;
 
 interface Running {
   readonly worker: Worker;
-  /** Resolves with the reason when the thread has ended. */
   readonly ended: Promise<HostError>;
-  /** See answerRemote. */
   readonly leave: () => void;
 }
 

@@ -1,4 +1,5 @@
 /** What one host gives to `picket report`: named texts, and what it could not give. */
+import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface Span {
@@ -23,7 +24,6 @@ export interface Gap {
 
 export interface HostPart {
   readonly node: string;
-  /** Version of Picket that gathered it. */
   readonly version: string;
   /** Wall-clock ms when it was gathered. */
   readonly at: Millis;
@@ -44,20 +44,12 @@ export function safeName(name: string): string {
 
 /** A part as another node sent it; undefined for anything that is none. Files with an unsafe name are left out. */
 export function readPart(text: string): HostPart | undefined {
-  const value = parse(text);
+  const value = parseJson(text);
   if (typeof value !== 'object' || value === null) return undefined;
   const { node, version, at, files, gaps } = value as Readonly<Record<string, unknown>>;
   if (typeof node !== 'string' || typeof version !== 'string' || typeof at !== 'number') return undefined;
   if (!Array.isArray(files) || !Array.isArray(gaps)) return undefined;
   return { node, version, at, files: files.filter(isFile), gaps: gaps.filter(isGap) };
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function isFile(value: unknown): value is ReportFile {

@@ -1,4 +1,5 @@
 /** What Picket itself keeps on this host: events, ledger, versions of cluster.xml, definitions of guests. */
+import { parseJson } from '#src/host/json.ts';
 import { type Files, HostError } from '#src/host/ports.ts';
 import type { Cleaner } from './cleaner.ts';
 import { type Gap, type ReportFile, type Span, safeName } from './host-part.ts';
@@ -81,12 +82,8 @@ function identity({ at, message }: StoredEvent): string {
 
 /** A crash may have left half a line. */
 function readEvent(line: string): readonly StoredEvent[] {
-  try {
-    const event = JSON.parse(line) as Partial<StoredEvent> | null;
-    return typeof event?.at === 'number' ? [event as StoredEvent] : [];
-  } catch {
-    return [];
-  }
+  const event = parseJson<Partial<StoredEvent> | null>(line);
+  return typeof event?.at === 'number' ? [event as StoredEvent] : [];
 }
 
 async function readLedger(files: Reader, state: string, clean: Cleaner): Promise<Found> {
@@ -112,7 +109,6 @@ async function readLedger(files: Reader, state: string, clean: Cleaner): Promise
   };
 }
 
-/** One line for each field. */
 function fields(value: unknown): string {
   if (typeof value !== 'object' || value === null) return `  ${oneLineOf(value)}\n`;
   return Object.entries(value)

@@ -1,9 +1,8 @@
 /** Finds the networks over which hosts reach each other, from the addresses on their interfaces. Pure. */
-import { unusableIp } from '#src/config/address.ts';
+import { ipv4Bits, unusableIp } from '#src/config/address.ts';
 import { isName } from './answers.ts';
 import type { HostLook } from './look.ts';
 
-/** A network in which every host has an address. */
 export interface SharedNetwork {
   /** The interface, if it is called the same on all hosts; else `linkN`. */
   readonly name: string;
@@ -124,11 +123,7 @@ function inNetwork(ip: string, { ip: own, length }: HostAddress): boolean {
 
 /** The 32 or 128 bits of a canonical address as text. */
 function bitsOf(ip: string): string {
-  if (!ip.includes(':'))
-    return ip
-      .split('.')
-      .map((part) => Number(part).toString(2).padStart(8, '0'))
-      .join('');
+  if (!ip.includes(':')) return ipv4Bits(ip);
   const [head = [], tail] = ip.split('::').map((half) => half.split(':').filter((group) => group !== ''));
   const gap = tail === undefined ? 0 : 8 - head.length - tail.length;
   return [...head, ...Array.from({ length: gap }, () => '0'), ...(tail ?? [])]

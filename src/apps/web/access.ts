@@ -3,7 +3,7 @@
  * reads the file gets in nowhere.
  */
 import { createHash } from 'node:crypto';
-import type { Clock, Files, Log, Millis, Random } from '#src/host/ports.ts';
+import type { Host, Millis } from '#src/host/ports.ts';
 
 /** `look`: see everything. `command`: also give commands. */
 export type Right = 'look' | 'command';
@@ -21,11 +21,9 @@ export interface Access {
   readonly cookie: string;
   /** Makes a token. Rejects with HostError when it can't be stored. */
   grant(right: Right, who: string, length: Millis): Promise<{ readonly token: string; readonly pass: Pass }>;
-  /** Undefined for a token that is unknown or has expired. */
   check(token: string): Pass | undefined;
   /** Makes all tokens void. Rejects with HostError. */
   revoke(): Promise<void>;
-  /** Whether any token is good now. */
   inUse(): boolean;
 }
 
@@ -34,12 +32,7 @@ interface Stored {
   readonly passes: Readonly<Record<string, Pass>>;
 }
 
-export interface AccessPorts {
-  readonly files: Files;
-  readonly random: Random;
-  readonly clock: Clock;
-  readonly log: Log;
-}
+export type AccessPorts = Pick<Host, 'clock' | 'random' | 'files' | 'log'>;
 
 const TOKEN_BYTES = 32;
 /** More links than anybody needs; the oldest make room. */

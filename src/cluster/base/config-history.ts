@@ -1,4 +1,5 @@
 /** config/history.json: who put which version in force. The first release reads an array, so [0] holds the format. */
+import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Later } from '#src/wire/stored.ts';
 import { VERSION } from '#src/wire/version.ts';
@@ -30,7 +31,7 @@ export function historyText([newest, ...older]: readonly HistoryEntry[]): string
 /** Never throws. */
 export function asHistory(text: string | undefined): ReadHistory {
   if (text === undefined) return { entries: [] };
-  const value = parse(text);
+  const value = parseJson(text);
   const later = laterFormat(Array.isArray(value) ? value[0] : value);
   if (later !== undefined)
     return { entries: [], later, problem: `of format ${later.format}: a later version` };
@@ -40,14 +41,6 @@ export function asHistory(text: string | undefined): ReadHistory {
   });
   const isWhole = Array.isArray(value) && entries.length === list.length;
   return isWhole ? { entries } : { entries, problem: 'damaged; what is left of it counts' };
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function laterFormat(value: unknown): Later | undefined {

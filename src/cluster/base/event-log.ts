@@ -3,7 +3,7 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalogue.ts';
 import type { DataField } from '#src/conditions/events/fields.ts';
-import { type Cancel, type Clock, type Files, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { type Cancel, type Host, type Millis, pause } from '#src/host/ports.ts';
 import { failoverFile, previousFile, readEvents } from './event-files.ts';
 import { createEventHistory } from './event-history.ts';
 
@@ -41,10 +41,7 @@ const LEAST_STEP: Millis = 100;
 /** Size at which a new file is begun; the old one stays beside it. */
 const FILE_LIMIT_BYTES = 4 * 1024 * 1024;
 
-export interface EventLogDeps {
-  readonly clock: Clock;
-  readonly files: Files;
-  readonly log: Log;
+export interface EventLogDeps extends Pick<Host, 'clock' | 'files' | 'log'> {
   readonly path: string;
   /** Number of this start of the daemon; absent: nothing was there before. */
   readonly start?: number;
@@ -118,7 +115,6 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
     return writing;
   }
 
-  /** How far the clock was set since the last event. */
   function clockStep(at: Millis): Millis {
     const ahead = at - clock.now();
     const step = ahead - (wallAhead ?? ahead);

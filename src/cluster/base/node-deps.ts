@@ -14,32 +14,24 @@ import type {
   Files,
   Kernel,
   LockManager,
-  Log,
   Random,
   Sessions,
   Watchdogs,
   Webhooks,
 } from '#src/host/ports.ts';
-import type { DurableState, LedgerStore } from '#src/membership/ledger-store.ts';
+import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { createSealer } from '#src/wire/seal.ts';
 import type { ConfigurationSource, HostCheck } from './configuration.ts';
 import type { EventLog } from './event-log.ts';
 
-export interface NodeDeps {
+export interface NodeDeps
+  extends Pick<MembershipDeps, 'keys' | 'makeSealer' | 'readHeartbeat' | 'store' | 'initial' | 'log'> {
   readonly version: string;
   readonly self: NodeConfig;
   readonly incarnation: Incarnation;
   readonly config: ClusterConfig;
-  readonly keys: ClusterKeys;
-  /** How datagrams are sealed and read; absent: as src/wire does it. */
-  readonly makeSealer?: typeof createSealer;
-  readonly readHeartbeat?: typeof decodeHeartbeat;
-  readonly store: LedgerStore;
-  readonly initial: DurableState;
   readonly agents: AgentRegistry;
   readonly catalog: AgentCatalog;
   /** How the watchdog timer of another node's BMC is read; the default is its fence driver. */
@@ -52,7 +44,6 @@ export interface NodeDeps {
   readonly inSyncPath?: string;
   /** Folder where the firmware identifies this machine (DMI); absent: Linux's own. */
   readonly dmiFolder?: string;
-  /** DRBD of this host; absent where there can be none. */
   readonly drbd?: Drbd;
   readonly ports: {
     readonly clock: Clock;
@@ -63,19 +54,15 @@ export interface NodeDeps {
     readonly files: Files;
     readonly kernel?: Pick<Kernel, 'carrier' | 'mtu'>;
     readonly webhooks?: Webhooks;
-    /** The kernel's lock manager; absent where nothing needs it. */
     readonly lockManager?: LockManager;
-    /** Watchdog devices of this host; absent where there are none. */
     readonly watchdogs?: Watchdogs;
   };
-  readonly log: Log;
   /** Ends this daemon and starts it again, after pending answers are sent; absent where that is impossible. */
   readonly restart?: () => void;
   /** Leaves the cluster and reboots the host, after pending answers are sent; absent where that is impossible. */
   readonly reboot?: () => void;
   /** Source of cluster.xml: the first version and the way to others. `config` is the first as the daemon uses it. */
   readonly configuration: ConfigurationSource;
-  /** Checks a cluster.xml against this host; absent where that is not done. */
   readonly checkHost?: HostCheck;
   /** Looks how this host is, for `picket doctor`; absent where nobody can tell. Never rejects, and never hangs. */
   readonly lookAtHost?: () => Promise<HostFacts>;

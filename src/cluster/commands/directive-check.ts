@@ -4,7 +4,7 @@ import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lockAdvice, maintenanceAdvice } from '#src/cluster/ledger/directives.ts';
 import { messageOf } from '#src/conditions/advise.ts';
-import { fullName } from './queue.ts';
+import { serviceId } from '#src/config/no-service.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
@@ -29,6 +29,6 @@ export function withPreferred(
 ): ServiceCommand {
   const { prefer, ...rest } = command;
   if (prefer === undefined || command.node !== undefined || command.verb !== 'enable') return rest;
-  const rank = services.ranks(fullName(command.service)).find(({ name }) => name === prefer);
+  const rank = services.ranks(serviceId(command.service)).find(({ name }) => name === prefer);
   return rank?.eligible === true && !rank.lastResort ? { ...rest, node: prefer } : rest;
 }

@@ -7,6 +7,7 @@
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import {
@@ -16,7 +17,7 @@ import {
   rebootKey,
   standbyKey,
 } from '#src/cluster/ledger/directive-records.ts';
-import { begun, emptied, result, viewChanged } from '#src/cluster/services/directive-messages.ts';
+import { begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createRebootCommands, type RebootCommands, type RebootCommandsDeps } from './reboot-commands.ts';
 
@@ -39,10 +40,6 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   const { clock } = deps;
   const reboots = createRebootCommands(deps);
 
-  function find(name: string | undefined): NodeConfig | undefined {
-    return deps.config().nodes.find((node) => node.name === name);
-  }
-
   async function sayHere(command: Word): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
@@ -55,7 +52,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     switch (command.verb) {
       case 'standby':
       case 'online': {
-        const node = find(command.node);
+        const node = deps.config().nodes.find(({ name }) => name === command.node);
         if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
         return command.verb === 'standby'
           ? standby(coordinator, node, command)

@@ -6,9 +6,9 @@
  */
 
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
 import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
@@ -21,7 +21,7 @@ import {
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
@@ -51,9 +51,7 @@ const READ_WITHIN_MS: Millis = 10_000;
 export interface NodeCommands {
   fence(command: FenceCommand): Promise<CommandResult>;
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
-  /** Fence action that an operator asked for; undefined when none did. */
   wish(node: NodeId): FenceWish | undefined;
-  /** Reason of that command, for the record; undefined when there was none. */
   whyWished(node: NodeId): WhyFenced | undefined;
   /** Whether an operator has this incarnation fenced: it must be no member. */
   bars(peer: Member): boolean;
@@ -77,10 +75,6 @@ interface Asked {
 export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   const asked = new Map<NodeId, Asked>();
   const confirmed = new Map<NodeId, DownConfirmation>();
-
-  function find(name: string): NodeConfig | undefined {
-    return deps.config().nodes.find((node) => node.name === name);
-  }
 
   async function fenceHere(node: NodeConfig, { action: wish, why }: FenceCommand): Promise<CommandResult> {
     const membership = deps.membership();
@@ -272,7 +266,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
 
   return {
     async fence(command) {
-      const node = find(command.node);
+      const node = deps.config().nodes.find(({ name }) => name === command.node);
       if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
       if (node.id === deps.self) {
         return result('INVAL', 'a node does not fence itself: give the command on another node');
@@ -285,7 +279,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       return fenceHere(node, command);
     },
     async confirmDown(command) {
-      const node = find(command.node);
+      const node = deps.config().nodes.find(({ name }) => name === command.node);
       if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
       const since = deps.clock.now();
       const against =
@@ -329,8 +323,4 @@ function wordsOf({ who }: ConfirmDownCommand): string {
 
 function recordedAsDown(node: NodeConfig, why: string): CommandResult {
   return result('SUCCESS', `${node.name} is recorded as down: ${why}`);
-}
-
-function result(code: ResultCode, message: string | Advice): CommandResult {
-  return { code, ...(typeof message === 'string' ? { message } : messageOf(message)), owner: null };
 }

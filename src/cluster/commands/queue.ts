@@ -9,6 +9,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -80,7 +81,7 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
 
   return {
     run(command) {
-      const id = fullName(command.service);
+      const id = serviceId(command.service);
       const line = lines.get(id) ?? [];
       const last = line.at(-1);
       if (last !== undefined && isSame(last.command, command)) return last.promise;
@@ -113,16 +114,11 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   };
 }
 
-/** `web` means `service:web`. */
-export function fullName(service: string): string {
-  return service.includes(':') ? service : `service:${service}`;
-}
-
 /** `relocate service:web to node2 (root)`. */
 export function commandText({ verb, service, node, who }: ServiceCommand): string {
   const where = node === undefined ? '' : ` to ${node}`;
   const by = who === undefined || who === '' ? '' : ` (${who})`;
-  return `${verb} ${fullName(service)}${where}${by}`;
+  return `${verb} ${serviceId(service)}${where}${by}`;
 }
 
 function isSame(a: ServiceCommand, b: ServiceCommand): boolean {

@@ -7,11 +7,12 @@
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { type ClusterRpc, FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { directive, failing, isToReboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
-import { begun, notRebooted, result, viewChanged } from '#src/cluster/services/directive-messages.ts';
+import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { LONGEST_WAIT_MS } from '#src/cluster/services/drain.ts';
 import {
   createRebootExecutor,
@@ -27,7 +28,6 @@ import { sameIncarnation } from '#src/membership/epoch.ts';
 import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 
-/** Request to the coordinator. */
 export type RebootStep = { readonly node: string; readonly target: Incarnation } & (
   | {
       readonly step: 'begin';
@@ -53,7 +53,6 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   readonly needsReset: ResetRequest['needed'];
   /** Gives an operator's directive. With `wait`: the node goes down now, or why not. Never rejects. */
   say(command: RestrictCommand): Promise<CommandResult>;
-  /** Takes a request as coordinator. */
   sayHere(step: RebootStep): Promise<CommandResult>;
   /** Records why this node stays, although it was to reboot. Resolves when that is done, or can't be. */
   stays(why: string): Promise<void>;
@@ -70,10 +69,6 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const fence: NodeCommands['fence'] = (command) => deps.operators().fence(command);
   const resetExecutor = createResetExecutor({ ...deps, refuse, fence });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
-
-  function find(name: string | undefined): NodeConfig | undefined {
-    return deps.config().nodes.find((node) => node.name === name);
-  }
 
   /** Why the node is not reset, though only that mends it. */
   function againstReset(node: NodeConfig): CommandResult | undefined {
@@ -137,7 +132,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   async function sayHere(step: RebootStep): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
-    const node = find(step.node);
+    const node = deps.config().nodes.find(({ name }) => name === step.node);
     if (node === undefined) return result('NODE', `there is no node ${step.node} in cluster.xml`);
     return step.step === 'begin'
       ? begin(coordinator, node, step)
@@ -157,7 +152,6 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     }
   }
 
-  /** Outcome of the reboot; undefined while the node is being emptied. */
   function outcome({ id, name }: NodeConfig, target: Incarnation): CommandResult | undefined {
     const reboot = directive(deps.membership().agreement.ledger, rebootKey(id))?.reboot;
     if (reboot === undefined || !sameIncarnation(reboot.target, target))
@@ -194,7 +188,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     },
     recalled: rebootExecutor.recalled,
     async say({ node: name, who = '', wait, stop = false, timeout: patience = LONGEST_WAIT_MS }) {
-      const node = find(name);
+      const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
       if (view === undefined) return result('QUORUM', 'this node is in no view yet: see picket status');

@@ -11,7 +11,7 @@ import { copiesFound, needsCleaning, whyOf } from '#src/cluster/services/clean-u
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
-import { noSuchService } from '#src/config/no-service.ts';
+import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { best } from '#src/resources/rules/placement.ts';
@@ -21,7 +21,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { directiveObjection } from './directive-check.ts';
 import { runOnInstances } from './instances.ts';
 import { findObjection } from './objections.ts';
-import { fullName, type Overruled, VIEW_CHANGED } from './queue.ts';
+import { type Overruled, VIEW_CHANGED } from './queue.ts';
 
 export interface ServiceCommandsDeps {
   readonly coordinator: Coordinator;
@@ -80,7 +80,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   }
 
   async function run(command: ServiceCommand, overruled: Overruled): Promise<CommandResult> {
-    const id = fullName(command.service);
+    const id = serviceId(command.service);
     const instances = services.index.instances(id);
     if (instances.length > 0) {
       const { members } = deps.coordinator.view;
@@ -280,7 +280,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   return {
     run,
     refusal({ verb, service, node }) {
-      const id = fullName(service);
+      const id = serviceId(service);
       const entry = services.entry(id);
       const target = deps.nodes().find(({ name }) => name === node)?.id;
       if (verb !== 'migrate' || target === undefined || entry?.state !== 'migrating') return undefined;

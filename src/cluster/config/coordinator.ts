@@ -31,22 +31,17 @@ import { withStarts } from './start-results.ts';
 
 export interface ConfigCoordinatorDeps
   extends Pick<RolloutDeps, 'services' | 'perform' | 'retired' | 'unmanaged' | 'lost' | 'clock' | 'log'>,
-    Pick<NodeContext, 'nodeName' | 'nextChange'> {
-  readonly self: NodeId;
+    Pick<NodeContext, 'nodeName' | 'nextChange'>,
+    Pick<FirstDeps, 'path' | 'self' | 'ask' | 'deadtime'> {
   readonly view: View;
-  /** Path of this node's cluster.xml. */
-  readonly path: string;
   readonly localConfig: LocalConfig;
   readonly parse: ConfigurationSource['parse'];
   readonly agents: AgentRegistry;
   readonly ledger: () => Ledger;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly quorate: () => boolean;
-  /** Asks a member; an Error when it does not answer. Never rejects. */
-  readonly ask: (node: NodeId, step: string, argument: object, timeout: Millis) => Promise<unknown>;
   /** The version of cluster.xml that the node shows in its heartbeats. */
   readonly shows: (node: NodeId) => number | undefined;
-  readonly deadtime: () => Millis;
 }
 
 export interface ConfigCoordinator {
@@ -56,17 +51,13 @@ export interface ConfigCoordinator {
    */
   look(): void;
   push(command: ConfigPushCommand): Promise<ConfigPushResult>;
-  /** Why nothing may be started anywhere now; undefined when starts are allowed. */
   startsBlocked(): string | undefined;
   /** Waits for an operator: the nodes' files differ, and only a person can say which one is right. */
   waits(): readonly Condition[];
-  /** Why that service may not be started now; undefined when it may. */
   heldBack(service: string): string | undefined;
-  /** Whether the service still runs with an older config version. */
   isChanging(service: string): boolean;
   /** Resolves when that service may start as far as the configuration goes, with false when the view is over. */
   cleared(service: string): Promise<boolean>;
-  /** Why nothing is placed on that node now; undefined when it is ready. */
   notReady(node: NodeId): string | undefined;
   stop(): void;
 }

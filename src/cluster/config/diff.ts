@@ -6,6 +6,7 @@ import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { planChange } from './plan.ts';
 import { restartObjections } from './restart-parts.ts';
@@ -69,14 +70,14 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
   const lines: string[] = [];
   for (const node of before.nodes) {
     const next = after.nodes.find(({ id }) => id === node.id);
-    if (next !== undefined && !same(node.fence, next.fence)) lines.push(`how ${node.name} is fenced`);
-    if (next !== undefined && !same(node.unfence, next.unfence))
+    if (next !== undefined && !sameJson(node.fence, next.fence)) lines.push(`how ${node.name} is fenced`);
+    if (next !== undefined && !sameJson(node.unfence, next.unfence))
       lines.push(`what ${node.name} gives itself back after its fence`);
   }
-  if (!same(before.fencing, after.fencing)) lines.push('<fence_daemon>');
+  if (!sameJson(before.fencing, after.fencing)) lines.push('<fence_daemon>');
   lines.push(...namedChanges('failoverdomain', before.domains, after.domains));
   lines.push(...namedChanges('health', before.health, after.health));
-  if (!same(before.notify, after.notify)) lines.push('<notify>');
+  if (!sameJson(before.notify, after.notify)) lines.push('<notify>');
   const { noQuorumGrace, noQuorumPolicy } = before.quorum;
   if (noQuorumGrace !== after.quorum.noQuorumGrace || noQuorumPolicy !== after.quorum.noQuorumPolicy)
     lines.push('what happens without quorum');
@@ -93,12 +94,8 @@ function namedChanges(
   const names = new Set([...before, ...after].map(({ name }) => name));
   return [...names].flatMap((name) => {
     const [old, next] = [before, after].map((list) => list.find((one) => one.name === name));
-    if (same(old, next)) return [];
+    if (sameJson(old, next)) return [];
     const does = old === undefined ? ' is new' : next === undefined ? ' is removed' : '';
     return [`${what} ${name}${does}`];
   });
-}
-
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
 }

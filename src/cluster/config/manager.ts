@@ -49,7 +49,6 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
     'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runFolder' | 'checkHost'
   >;
   readonly rpc: () => ClusterRpc;
-  /** See LocalConfigDeps. */
   readonly use: LocalConfigDeps['use'];
 }
 
@@ -57,26 +56,21 @@ export interface ConfigManager extends HandlersOf<'config'> {
   readonly localConfig: LocalConfig;
   /** The configuration in use, plus stand-ins for services that are being removed. */
   readonly managed: ClusterConfig;
-  /** Undefined while this node does not coordinate. */
-  readonly configCoordinator: ConfigCoordinator | undefined;
   /** Call this first: stores the version that this daemon begins with. Never rejects. */
   begin(): Promise<void>;
   lead(view: View, parts: Pick<ConfigCoordinatorDeps, 'services' | 'submit' | 'quorate'>): ConfigCoordinator;
   viewEnded(): void;
   /** Why that service may not start here: by this node's ledger, another one still has a resource that it needs. */
   heldBack(service: string): string | undefined;
-  /** Call this when the ledger has changed. */
   follow(): void;
   /** Services that are being removed, from the last version that had them. Never rejects. */
   removed(): Promise<readonly ServiceConfig[]>;
-  /** A service as an earlier version defines it. */
   earlier(digest: string, service: string): Promise<ServiceConfig | undefined>;
   /** Answers a question of another member. Never rejects. */
   answer(from: Member, request: Extract<Request, { type: 'configure' }>): Promise<object>;
   /** Like `push`, but does not report what the members' hosts lack for new resources. */
   apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
   readonly digest: string;
-  /** Path of cluster.xml on this node. */
   readonly path: string;
   /** Removes the secrets of all configurations that this daemon has used from the output of a program. */
   readonly redact: Redactor['redact'];
@@ -121,10 +115,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     clock,
     log,
   });
-
-  function nameOf(id: NodeId): string {
-    return nameOfNode(localConfig.config.nodes, id);
-  }
 
   /** Text of a version from another member. The coordinator is asked first: it is most likely to have it. */
   async function fetch(digest: string): Promise<string | undefined> {
@@ -222,9 +212,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       }
       return managed.all;
     },
-    get configCoordinator() {
-      return configCoordinator;
-    },
     async begin() {
       const { config, digest, text } = source.first;
       await source.store.put(config.version, digest, text).catch((error: unknown) => {
@@ -253,7 +240,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         ask: (node, step, argument, timeout) => ask(view, node, step, argument, timeout),
         shows: (node) => membership().peer(node)?.heartbeat?.configVersion,
         deadtime: () => localConfig.config.heartbeat.deadtime,
-        nodeName: nameOf,
+        nodeName: (id) => nameOfNode(localConfig.config.nodes, id),
       });
       return configCoordinator;
     },
@@ -334,9 +321,14 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const current = localConfig.current.digest;
       const kept = await source.store.history();
       const list = kept.some(({ digest }) => digest === current) ? kept : [await inUse(), ...kept];
-      return list.map(({ version, digest, at, by, why }) => {
-        return { version, digest, at, by, why, inUse: digest === current };
-      });
+      return list.map(({ version, digest, at, by, why }) => ({
+        version,
+        digest,
+        at,
+        by,
+        why,
+        inUse: digest === current,
+      }));
     },
     async diff(text, name) {
       const { agreement } = deps.membership();

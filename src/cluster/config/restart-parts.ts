@@ -4,6 +4,7 @@
  * Pure.
  */
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
 
 /** Why the new version can't be put in force while daemons run, one line each, with the way out; empty when it can. */
 export function restartObjections(running: ClusterConfig, next: ClusterConfig): readonly string[] {
@@ -15,10 +16,10 @@ export function restartObjections(running: ClusterConfig, next: ClusterConfig): 
       "the cluster's name changed: stop picket on all nodes, copy the file there, and start it again",
     );
   }
-  if (!same(running.heartbeat, next.heartbeat)) objections.push(`<heartbeat> changed: ${restart}`);
-  if (!same(votes(running), votes(next))) objections.push(`votes or two_node changed: ${restart}`);
-  if (!same(running.watchdog, next.watchdog)) objections.push(`<watchdog> changed: ${restart}`);
-  if (!same(identities(running), identities(next)))
+  if (!sameJson(running.heartbeat, next.heartbeat)) objections.push(`<heartbeat> changed: ${restart}`);
+  if (!sameJson(votes(running), votes(next))) objections.push(`votes or two_node changed: ${restart}`);
+  if (!sameJson(running.watchdog, next.watchdog)) objections.push(`<watchdog> changed: ${restart}`);
+  if (!sameJson(identities(running), identities(next)))
     objections.push(`nodes or their addresses changed: ${restart}`);
   return objections;
 }
@@ -51,7 +52,7 @@ export function atStart(inForce: ClusterConfig, file: ClusterConfig): ClusterCon
   const begins = withRunning(inForce, file);
   const nodes = begins.nodes.map((node) => {
     const fence = file.nodes.find(({ id }) => id === node.id)?.fence ?? [];
-    return same(withoutLogin(fence), withoutLogin(node.fence)) ? { ...node, fence } : node;
+    return sameJson(withoutLogin(fence), withoutLogin(node.fence)) ? { ...node, fence } : node;
   });
   return { ...begins, nodes };
 }
@@ -80,8 +81,4 @@ function identities({ nodes }: ClusterConfig): unknown {
 function votes({ quorum }: ClusterConfig): unknown {
   const { noQuorumGrace: _grace, noQuorumPolicy: _policy, ...counted } = quorum;
   return counted;
-}
-
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
 }

@@ -15,7 +15,7 @@ import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
-import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
+import { createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { createClusterReadiness } from '#src/cluster/health/cluster-readiness.ts';
 import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
@@ -37,7 +37,7 @@ import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/se
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type { FenceJob, FenceProgress, FenceRequest, FenceWish } from '#src/fencing/fence-types.ts';
+import type { FenceWish } from '#src/fencing/fence-types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -48,7 +48,9 @@ import { canMoveExternally, migratable, mustLend } from '#src/resources/migratab
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { partitionWarning } from './partition-warning.ts';
 
-export interface CoordinatorDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
+export interface CoordinatorDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'>,
+    Pick<FenceControllerDeps, 'powerOn' | 'startFence' | 'agentsGone' | 'answersPing' | 'isHostSilent'> {
   readonly self: NodeId;
   readonly view: View;
   /** The ledger that all members have stored. */
@@ -67,13 +69,8 @@ export interface CoordinatorDeps extends Pick<NodeContext, 'clock' | 'log' | 'co
   readonly perform: Perform;
   /** Reports why a migration does not end yet, for status. */
   readonly saidOnTheWay: (service: string, words: string) => void;
-  readonly powerOn: FenceControllerDeps['powerOn'];
-  readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
   readonly readBmcTimer: ReadBmcTimer;
-  readonly agentsGone: Promise<void>;
   readonly fenceAsked: (node: NodeId) => FenceWish | undefined;
-  readonly answersPing: FenceControllerDeps['answersPing'];
-  readonly isHostSilent?: FenceControllerDeps['isHostSilent'];
   /** See DurableBox.knowsPast. */
   readonly knowsPast: () => boolean;
   /** See LifeSign.since. */
@@ -84,7 +81,6 @@ export interface CoordinatorDeps extends Pick<NodeContext, 'clock' | 'log' | 'co
   readonly held: () => readonly NodeId[];
   /** Text about a node that is recorded as off and is heard; nothing is started then. */
   readonly falseFence: () => string | undefined;
-  /** Restrictions of starts by the configuration. */
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
   readonly changed: () => void;
 }
@@ -95,10 +91,8 @@ export interface Coordinator {
   readonly services: ServiceController;
   /** Sends an order to a member about a service there; see ClusterRpc.order. */
   readonly perform: CoordinatorDeps['perform'];
-  readonly health: ClusterHealth;
   /** Stores a member's fact about itself (ledger/publisher.ts); false when no such fact has that key. */
   published(node: NodeId, key: string, text: string): boolean;
-  /** Operators' restrictions. */
   readonly directives: Directives;
   readonly drain: Drain;
   readonly rebooting: RebootCoordinator;
@@ -108,7 +102,6 @@ export interface Coordinator {
   told(result: CommandResult): CommandResult;
   /** Why this view decides nothing now about lost nodes and what they may have; undefined when it may. */
   decisionsBlocked(): string | undefined;
-  /** Why nothing is started now; undefined when services may start. */
   startsBlocked(): string | undefined;
   /** Records that a leaving member has left: it owns nothing any more. Resolves with whether that is in force. */
   recordLeft(node: NodeId): Promise<boolean>;
@@ -303,7 +296,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     }
   }
 
-  /** Delay that cluster.xml grants a node before it is fenced. */
   function grace(node: NodeId): { readonly delay: Millis; readonly why: string } {
     const { postFailDelay, postJoinDelay = 0 } = config().fencing;
     const neverCame = currentFence(ledger, node)?.lookFirst === true;
@@ -381,7 +373,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     fences,
     services,
     perform: deps.perform,
-    health,
     published(node, key, text) {
       if (key === healthKey(node)) health.told(node, text);
       else if (key === devicesKey(node)) store(key, readDevices(text));

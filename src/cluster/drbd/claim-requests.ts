@@ -2,6 +2,7 @@
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -15,7 +16,6 @@ export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' |
   readonly self: NodeId;
   readonly operators: () => Pick<NodeCommands, 'fence'>;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
-  /** Called when a claimed fence begins. */
   readonly began: (target: NodeConfig) => void;
 }
 
@@ -32,7 +32,6 @@ const LOST = 'DRBD has lost it, and I/O is frozen until it is off';
 interface Sent {
   readonly at: Millis;
   readonly ready: boolean;
-  /** Whether the claim is not answered yet. */
   open: boolean;
   words: string;
 }
@@ -111,8 +110,4 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     },
     heard,
   };
-}
-
-function result(code: CommandResult['code'], message: string): CommandResult {
-  return { code, message, owner: null };
 }

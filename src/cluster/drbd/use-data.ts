@@ -5,6 +5,7 @@
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
@@ -129,8 +130,4 @@ function objection(found: DrbdResource, isStale: boolean): string | undefined {
   const unfit = disks.find((disk) => disk !== 'Consistent' && disk !== 'UpToDate');
   if (disks.length > 0 && unfit === undefined) return undefined;
   return `the copy of ${name} here is ${unfit ?? 'missing'}, so it is no state that ever was: its peer has to come back`;
-}
-
-function result(code: CommandResult['code'], message: string): CommandResult {
-  return { code, message, owner: null };
 }

@@ -1,11 +1,18 @@
 /** Differences between two states of the ledger, as events: so every member reports the same ones. */
 
+import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
-import { configEvents } from '#src/cluster/config/events.ts';
 import { type LetIn, letInNode } from '#src/cluster/fencing/fence-loop.ts';
 import { CONFIG_KEY, type ConfigRecord, readConfigRecord } from '#src/cluster/ledger/config-record.ts';
-import { byWhom, type DirectiveRecord, isDirectiveKey } from '#src/cluster/ledger/directive-records.ts';
+import {
+  byWhom,
+  type DirectiveRecord,
+  isDirectiveKey,
+  isRebootKey,
+  LOCK,
+  restrictedNode,
+} from '#src/cluster/ledger/directive-records.ts';
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
@@ -14,7 +21,6 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { directiveEvents } from './directive-events.ts';
 
 export interface EventDiff {
   /**
@@ -191,4 +197,85 @@ function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefine
     if (standing === 'fenced' && !found.has(lastOwner)) found.set(lastOwner, failoverOf(lastOwner, ledger));
     return found.get(lastOwner);
   };
+}
+
+function directiveEvents(
+  key: string,
+  old: DirectiveRecord | null | undefined,
+  word: DirectiveRecord,
+  nodeName: (id: NodeId) => string,
+): readonly EventFields[] {
+  const who = byWhom(word);
+  const id = restrictedNode(key);
+  if (isRebootKey(key)) return rebootEvents(nodeName(id), old, word);
+  if ((old?.on ?? false) === word.on) return [];
+  if (id !== 0) {
+    const node = nodeName(id);
+    return word.on
+      ? [{ name: 'node.standby', node, message: `${node} is put in standby${who}: its services move away` }]
+      : [{ name: 'node.online', node, message: `the standby of ${node} is ended${who}` }];
+  }
+  if (key === LOCK) {
+    return word.on
+      ? [{ name: 'cluster.locked', message: `the cluster is locked${who}: nothing is started` }]
+      : [{ name: 'cluster.unlocked', message: `the cluster is unlocked${who}` }];
+  }
+  return word.on
+    ? [{ name: 'cluster.maintenance', message: `maintenance${who} begins: all services are left alone` }]
+    : [{ name: 'cluster.maintenance-over', message: `maintenance is over${who}` }];
+}
+
+function rebootEvents(
+  node: string,
+  old: DirectiveRecord | null | undefined,
+  word: DirectiveRecord,
+): readonly EventFields[] {
+  const before = old?.on === true ? old.reboot : undefined;
+  const who = byWhom(word);
+  if (!word.on) {
+    if (before === undefined || before.failed !== undefined) return [];
+    const message =
+      word.reboot !== undefined
+        ? `${node} has been booted: its standby ends`
+        : `the reboot of ${node} is called off${who}`;
+    return [{ name: 'node.online', node, message }];
+  }
+  const { failed, told, reset } = word.reboot ?? {};
+  if (failed !== undefined) {
+    if (before?.failed === failed) return [];
+    const message = `${node} is not ${reset === undefined ? 'rebooted' : 'reset'}: ${failed}`;
+    return [{ name: 'node.reboot-failed', node, message }];
+  }
+  if (told !== undefined) {
+    if (before?.told !== undefined && before.failed === undefined) return [];
+    const what = reset === undefined ? 'leaves the cluster and reboots' : 'is fenced';
+    return [{ name: 'node.reboots', node, message: `${node} is empty: it ${what}` }];
+  }
+  if (before !== undefined && before.failed === undefined && before.reset === reset) return [];
+  const asked = word.who === '' ? '' : `, as ${word.who} asked`;
+  const what =
+    reset === undefined
+      ? `is to reboot${asked}: its services move away`
+      : `is to be reset when it is empty: ${reset}`;
+  return [{ name: 'node.standby', node, message: `${node} ${what}` }];
+}
+
+/** Changes of the configuration between two states of the ledger, as events. */
+function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): readonly EventFields[] {
+  const { version, digest, by, why, changing } = record;
+  const data = { version, digest };
+  const of = `version ${version} of cluster.xml`;
+  const events: EventFields[] = [];
+  if (old?.digest !== digest) {
+    const reason = why === '' ? '' : `: ${why}`;
+    const message = `${of} (${shortDigest(digest)}) is in force, by ${by}${reason}`;
+    events.push({ name: 'config.in-force', message, data });
+  }
+  const left = new Set(changing.map(({ service }) => service));
+  for (const { service, what } of old?.changing ?? []) {
+    if (left.has(service)) continue;
+    const message = `${service} ${what === 'removed' ? 'is removed' : 'follows'}: ${of}`;
+    events.push({ name: what === 'removed' ? 'config.removed' : 'config.followed', service, message, data });
+  }
+  return events;
 }

@@ -11,7 +11,6 @@ import { driverOf } from '#src/fencing/drivers/select.ts';
 import { CALLS_PER_SHOT, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { roundSpread, turnAt } from './device-turns.ts';
 import type { Tried } from './tests-by-fence.ts';
 
 export interface DeviceWatch {
@@ -52,15 +51,12 @@ export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly alive: (node: NodeId) => string | undefined;
   /** Device faults that the daemon before this one told the cluster. */
   readonly told: () => readonly DeviceFault[];
-  /** Called when the faults have changed, or are known for the first time. */
   readonly changed: () => void;
 }
 
-/** How long a check of a device counts. */
 const FRESH_MS = 10_000;
 /** How long beyond a deadtime sessions are kept for a fence: it may have to wait for its turn. */
 const KEPT_MS = 20_000;
-/** Devices that are asked at a time. */
 const AT_ONCE = 8;
 
 interface Due extends ListedDevice {
@@ -70,6 +66,14 @@ interface Due extends ListedDevice {
 
 type Look = DeviceCheck & { readonly saysOff?: true };
 
+/** Longer than a healthy BMC takes to log in, answer, and end the session. */
+const TURN_MS: Millis = 1_000;
+const LAST_TURN = 15;
+/** How far the rounds of a node stray, as a part of the interval. */
+const STRAY = 0.1;
+/** Primes that turn similar numbers into different ones. */
+const [BY_NODE, BY_ROUND, OUT_OF] = [7_919, 104_729, 1_009];
+
 export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const { clock } = deps.ports;
   const failing = new Map<string, DeviceFault>();
@@ -77,12 +81,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const checked = new Map<string, Millis>();
   const looked = new Set<string>();
   const kept = new Map<string, KeptSessions>();
-  /** Longest time that a device took to answer. */
   let slowest: Millis = 0;
   let timer: Cancel = () => {};
   /** Number of the latest start(). */
   let run = 0;
-  /** Counts the regular checks. */
   let round = 0;
   let complete = false;
 
@@ -250,4 +252,22 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       for (const sessions of kept.values()) sessions.release();
     },
   };
+}
+
+// * Times at which a node looks at fence devices, so that two nodes don't log in to the same BMC at the same instant: many
+// allow few sessions. Nothing random is needed: it is enough that the nodes differ.
+
+/** How long `self` waits before it asks the device of `target`; the node whose id follows the target's is first. */
+export function turnAt(nodes: readonly { readonly id: NodeId }[], target: NodeId, self: NodeId): Millis {
+  const ids = nodes.map(({ id }) => id).filter((id) => id !== target);
+  const inTurn = [...ids.filter((id) => id > target), ...ids.filter((id) => id < target)];
+  const turn = inTurn.indexOf(self);
+  return Math.min(Math.max(turn, 0), LAST_TURN) * TURN_MS;
+}
+
+/** Addition to the interval after that round: two nodes that have come into step come out of it again. */
+export function roundSpread(nodes: number, self: NodeId, round: number, interval: Millis): Millis {
+  // With two nodes, each asks the other's device alone.
+  if (nodes <= 2) return 0;
+  return Math.round(interval * STRAY * (((self * BY_NODE + round * BY_ROUND) % OUT_OF) / OUT_OF));
 }

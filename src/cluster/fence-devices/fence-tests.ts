@@ -12,7 +12,6 @@ import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fen
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { nameOfNode } from '#src/config/node-names.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
@@ -23,7 +22,7 @@ import type { Member, NodeId } from '#src/membership/types.ts';
 import { fenceTestResult, type TestsFrom } from './fence-test-report.ts';
 import { type OwnIdentity, ownIdentity } from './own-identity.ts';
 
-export interface FenceTestsDeps extends Pick<NodeContext, 'config' | 'membership' | 'emit'> {
+export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' | 'membership' | 'emit'> {
   readonly self: NodeId;
   readonly rpc: () => Pick<ClusterRpc, 'forward' | 'ask'>;
   readonly catalog: AgentCatalog;
@@ -37,7 +36,6 @@ export interface FenceTestsDeps extends Pick<NodeContext, 'config' | 'membership
 export interface FenceTests {
   /** Runs the test, which other members forward to the coordinator. Never rejects; bounded by the devices' timeouts. */
   run(command: FenceTestCommand): Promise<FenceTestResult>;
-  /** Answers a question of the coordinator. */
   answer(question: FenceQuestion, argument: unknown): Promise<object>;
   waits(): readonly Condition[];
 }
@@ -48,14 +46,6 @@ const ASIDE_MS: Millis = 60_000;
 export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   const { clock } = deps.ports;
   const running = new Set<Condition>();
-
-  function find(name: string): NodeConfig | undefined {
-    return deps.config().nodes.find((node) => node.name === name);
-  }
-
-  function nameOf(id: NodeId): string {
-    return nameOfNode(deps.config().nodes, id);
-  }
 
   function longest(node: NodeConfig): Millis {
     return fenceDevices(node).reduce((sum, { device }) => sum + 2 * device.timeout + ASIDE_MS, 0);
@@ -69,7 +59,6 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     return tests;
   }
 
-  /** Asks a member. Resolves with its answer, or why there is none. */
   async function ask<T>(
     member: Member,
     question: FenceQuestion,
@@ -78,9 +67,9 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   ): Promise<T | string> {
     if (member.id === deps.self) return (await answer(question, argument)) as T;
     const reply = await deps.rpc().ask(member, question, argument, timeout);
-    if (reply instanceof Error) return `${nameOf(member.id)} did not answer: ${reply.message}`;
+    if (reply instanceof Error) return `${deps.nodeName(member.id)} did not answer: ${reply.message}`;
     const isRefusal = typeof (reply as { readonly code?: string }).code === 'string';
-    return isRefusal ? `${nameOf(member.id)} runs a version of Picket that can't` : (reply as T);
+    return isRefusal ? `${deps.nodeName(member.id)} runs a version of Picket that can't` : (reply as T);
   }
 
   async function answer(question: FenceQuestion, argument: unknown): Promise<object> {
@@ -88,7 +77,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
       case 'who-are-you':
         return ownIdentity(deps.ports, deps.dmiFolder);
       case 'fence-test-from-here': {
-        const node = find((argument as FenceTestCommand).node);
+        const node = deps.config().nodes.find(({ name }) => name === (argument as FenceTestCommand).node);
         return { tests: node === undefined ? [] : await testFromHere(node) };
       }
     }
@@ -111,7 +100,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     const known = await Promise.all(
       members.map(async (member): Promise<readonly KnownIdentity[]> => {
         const reply = await ask<OwnIdentity>(member, 'who-are-you', {}, ASIDE_MS);
-        return typeof reply === 'string' ? [] : [{ node: nameOf(member.id), ...reply }];
+        return typeof reply === 'string' ? [] : [{ node: deps.nodeName(member.id), ...reply }];
       }),
     );
     return known.flat();
@@ -151,7 +140,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
 
   return {
     async run(command) {
-      const node = find(command.node);
+      const node = deps.config().nodes.find(({ name }) => name === command.node);
       if (node === undefined) return refusal('NODE', `there is no node ${command.node} in cluster.xml`);
       if (fenceDevices(node).length === 0) {
         const why =

@@ -8,6 +8,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { HealthState } from '#src/cluster/ledger/health-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { times } from '#src/conditions/words.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -17,7 +18,6 @@ import type { UnfenceNotes } from './unfence-note.ts';
 
 export interface UnfenceControllerDeps {
   readonly nodeName: string;
-  /** Boot id of the running kernel. */
   readonly boot: string;
   /** Devices in this node's `<unfence>`, by cluster.xml as it is now. */
   readonly devices: () => readonly FenceDevice[];
@@ -26,7 +26,6 @@ export interface UnfenceControllerDeps {
   readonly ports: UnfencePorts;
   readonly notes: UnfenceNotes;
   readonly emit: (event: EventFields) => void;
-  /** Called when `state` has changed. */
   readonly changed: () => void;
 }
 
@@ -36,7 +35,6 @@ export interface UnfenceController {
   /** Call it when the view, the majority or cluster.xml may have changed. */
   follow(): void;
   viewEnded(): void;
-  /** Why nothing may be started here. */
   forbidsStart(): string | undefined;
   /** State for the coordinator; undefined without `<unfence>`, and before the first try. */
   state(): HealthState | undefined;
@@ -62,7 +60,6 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
   let done: { readonly devices: readonly string[]; readonly at: Millis } | undefined;
   let trouble: Trouble | undefined;
   let running: AbortController | undefined;
-  /** Timer for the next try. */
   let next: { readonly cancel: Cancel; readonly at: Millis } | undefined;
   /** Timer for the next look whether a try is allowed: a majority can come back without notice. */
   let glance: Cancel | undefined;
@@ -185,10 +182,6 @@ function namesOf(devices: readonly FenceDevice[]): readonly string[] {
 
 function listOf(devices: readonly FenceDevice[]): string {
   return [...new Set(namesOf(devices))].join(', ');
-}
-
-function times(count: number): string {
-  return count === 1 ? 'once' : count === 2 ? 'twice' : `${count} times`;
 }
 
 interface UnfencePorts extends AgentPorts {

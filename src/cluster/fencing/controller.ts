@@ -21,32 +21,25 @@ import type {
   FenceRequest,
   FenceWish,
 } from '#src/fencing/fence-types.ts';
-import type { RoundRequest } from '#src/fencing/one-round.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
-import type { Epoch, Ledger, NodeId, NodeRecord } from '#src/membership/types.ts';
+import type { Epoch, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
 import { fenceEvent, fromWhom, lettingIn } from './messages.ts';
-import { restoreAll } from './power-restore.ts';
+import { type RestoringDeps, restoreAll } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
 
-export interface FenceControllerDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
+export interface FenceControllerDeps
+  extends Pick<NodeContext, 'clock' | 'config' | 'emit'>,
+    Pick<RestoringDeps, 'ledger' | 'agentsGone' | 'powerOn' | 'submit'> {
   readonly self: NodeId;
   readonly epoch: Epoch;
-  readonly ledger: Ledger;
-  /** Why this view may not fence; undefined when it may. */
   readonly forbidden: string | undefined;
-  readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
-  /** Powers a fenced node on again with that method. Resolves with the reason when that fails. */
-  readonly powerOn: (request: RoundRequest, method: string) => Promise<string | undefined>;
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
-  /** Resolves when no fence agent of an earlier view runs any more. */
-  readonly agentsGone: Promise<void>;
   /** Resolves, within a few seconds, when `delay` is known. */
   readonly ready?: () => Promise<void>;
-  /** Delay before the first shot at the node. */
   readonly delay: (node: NodeId) => Delay;
   /** Check before the first shot at the node; see FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
@@ -57,9 +50,7 @@ export interface FenceControllerDeps extends Pick<NodeContext, 'clock' | 'config
   /** The other members of the view, who may try what can't be done from here. */
   readonly helpers: readonly NodeId[];
   readonly askToFence: AskToFence;
-  /** Fence action that an operator asked for; undefined when none did. */
   readonly asked: (node: NodeId) => FenceWish | undefined;
-  /** Address at which the node's host answers ping. */
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host was asked just now, and did not answer. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -67,13 +58,11 @@ export interface FenceControllerDeps extends Pick<NodeContext, 'clock' | 'config
   readonly fenced: (node: NodeId, why: string) => void;
   /** How long a fenced node stays off for the sake of the takeover; not at all, unless given. */
   readonly powerOnAfter?: () => Millis;
-  /** Called when something that status shows has changed. */
   readonly changed: () => void;
 }
 
 export interface FenceController {
   begin(): void;
-  /** Nodes of this view's ledger that are lost and not fenced yet. */
   lost(): readonly NodeId[];
   /** Whether a fence command may still hit the node: then it must not be admitted. */
   shooting(node: NodeId): boolean;
@@ -86,7 +75,6 @@ export interface FenceController {
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
   /** Records the wait for the node's watchdog; `until` in wall-clock ms. `unanswered`: see FenceRecord. */
   awaitingTimeout(node: NodeId, why: string, until: Millis | null, unanswered: boolean): void;
-  /** Applies the fence methods of a reloaded cluster.xml. */
   reloaded(): void;
   /** Cancels all fences, as the view has ended. Resolves when no agent runs any more. */
   stop(): Promise<void>;

@@ -1,8 +1,9 @@
 /** The race of two nodes for the fence device, during one view: when this node may shoot the other one. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import type { PeerSilence } from '#src/fencing/bmc-watchdog.ts';
+import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
+import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import {
   MARGIN,
@@ -13,24 +14,18 @@ import {
   untilOthersTurnIsOver,
   untilTurn,
 } from '#src/fencing/race.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Delay } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
 import { inSeconds } from './messages.ts';
-import { findUnfed, type PeerWatchdogDeps } from './peer-watchdog.ts';
-import { type LossTimes, paceOf, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
+import { type LossTimes, paceOf, type RaceInput, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
 
-export interface RaceControllerDeps extends Pick<NodeContext, 'clock' | 'config'> {
-  readonly self: NodeId;
-  readonly peer: NodeId;
-  readonly ledger: Ledger;
-  readonly ledgerBeforeDoubt: Ledger | undefined;
-  readonly knowsLittle: boolean;
+export interface RaceControllerDeps
+  extends Pick<NodeContext, 'clock' | 'config'>,
+    Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'knowsLittle'> {
   /** Times of the loss; undefined when this daemon has never heard the peer. */
   readonly times: () => LossTimes | undefined;
-  /** The last heartbeat of the peer. */
   readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
   /** Told why the timer that the peer feeds does not end the wait. */
@@ -41,12 +36,10 @@ export interface RaceControllerDeps extends Pick<NodeContext, 'clock' | 'config'
   readonly grace: () => Millis;
   /** Signs that this node is the one that is cut off. Bounded; never rejects. */
   readonly cutOff: () => Promise<CutOff>;
-  /** Further check that may forbid the first shot. */
   readonly permit: FenceRequest['permit'];
 }
 
 export interface RaceController {
-  /** Looks for signs that this node is cut off. */
   look(): Promise<void>;
   delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
@@ -58,6 +51,23 @@ const STOOD_STILL =
   'lets the other go first: this node has not fed the watchdog of its BMC for a while, so the other may be shooting now';
 
 const TOO_OLD = 'the reading took more than a second, or this node has not fed its own meanwhile';
+
+export interface PeerWatchdogDeps {
+  readonly read: (cancel: AbortSignal) => Promise<BmcTimer | string>;
+  /** Undefined unless the peer's last heartbeat said that it feeds that timer. */
+  readonly silence: () => PeerSilence | undefined;
+  readonly timing: () => HeartbeatConfig;
+  readonly clock: Clock;
+}
+
+interface Unfed {
+  readonly unfedFor: Millis;
+  /** When the BMC was asked, monotonic ms: the peer may have gone on at any time since. */
+  readonly askedAt: Millis;
+}
+
+/** A BMC has few sessions, and the shot needs one. */
+const MOST_READINGS = 8;
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
   const { config, clock, ledger } = deps;
@@ -149,4 +159,30 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       return isKnown ? undefined : deps.permit?.(cancel);
     },
   };
+}
+
+/**
+ * Reads the watchdog timer of the peer's BMC during a race, until it shows whether the peer can shoot. Resolves with the
+ * reading that shows the peer unable to shoot, or with why none does. Undefined where nobody expects one: the peer feeds
+ * no such timer, or the wait is over.
+ */
+export async function findUnfed(
+  deps: PeerWatchdogDeps,
+  cancel: AbortSignal,
+): Promise<Unfed | string | undefined> {
+  let why: string | undefined;
+  for (let reading = 0; reading < MOST_READINGS; reading += 1) {
+    if (cancel.aborted || deps.silence() === undefined) return undefined;
+    const askedAt = deps.clock.now();
+    const timer = await deps.read(cancel);
+    const silence = deps.silence();
+    if (silence === undefined) return undefined;
+    if (typeof timer === 'string') return cancel.aborted ? 'its BMC has not answered in time' : timer;
+    const verdict = judgeTimer(timer, silence, deps.timing());
+    if (verdict.kind === 'unfed') return { unfedFor: verdict.unfedFor, askedAt };
+    why = `it was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat came ${inSeconds(silence.silentFor)} ago`;
+    if (verdict.kind === 'no-proof') break;
+    await pause(deps.clock, verdict.wait, cancel);
+  }
+  return why;
 }

@@ -16,9 +16,7 @@ import type { NodeId, View } from '#src/membership/types.ts';
 export interface Sight {
   readonly self: NodeId;
   readonly config: Pick<ClusterConfig, 'nodes' | 'heartbeat'>;
-  /** Peers as Membership.peers gives them. */
   readonly peers: readonly PeerView[];
-  /** The active view. */
   readonly view: View | undefined;
   /** Nodes that this one has switched on a moment ago: they boot. */
   readonly booting?: ReadonlySet<NodeId>;
@@ -28,7 +26,6 @@ export interface Sight {
   readonly silent?: ReadonlySet<NodeId>;
   /** Why this node can't hear anybody on a link, by the link's number: `no carrier`. */
   readonly deaf?: ReadonlyMap<number, string>;
-  /** Path of cluster.xml on this node. */
   readonly configFile?: string | undefined;
 }
 
@@ -50,8 +47,8 @@ function remedy(when: string, on: string, commands: Advice | Step): Remedy {
 
 export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
   const { self, config, peers, view } = sight;
-  const name = nameOf(id, config);
-  const own = nameOf(self, config);
+  const name = nameOfNode(config.nodes, id);
+  const own = nameOfNode(config.nodes, self);
   if (id === self) return { what: `${name} is alive: it is this node`, wayOut: advise`` };
   const { deadtime } = config.heartbeat;
   const peer = peers.find((one) => one.id === id);
@@ -97,8 +94,8 @@ export function signOfLife(id: NodeId, sight: Sight): SignOfLife | undefined {
 export function whatIsSeen(id: NodeId, sight: Sight): readonly string[] {
   const power = signOfPower(id, sight);
   if (power !== undefined) return [power.what];
-  const name = nameOf(id, sight.config);
-  const own = nameOf(sight.self, sight.config);
+  const name = nameOfNode(sight.config.nodes, id);
+  const own = nameOfNode(sight.config.nodes, sight.self);
   const deaf = deafLinks(sight).join(', ');
   if (isCutOff(sight)) return [`no link of ${own} works (${deaf}): it may be ${own} that is cut off`];
   const silent = `its host does not answer ping: ${name} has no power or has crashed, or the network to it is cut and it still runs`;
@@ -115,7 +112,7 @@ function deafLinks({ deaf = new Map<number, string>(), config }: Sight): readonl
 /** What a person has to mend first where no link of this node works; empty otherwise. */
 export function mendOwnLinks(sight: Sight): Advice {
   if (!isCutOff(sight)) return advise``;
-  const own = nameOf(sight.self, sight.config);
+  const own = nameOfNode(sight.config.nodes, sight.self);
   const look = { command: ['ip', '-brief', 'link'], on: own };
   return advise`the cables and the switch ports of ${own} are mended ("UP" is then printed on ${own} by: ${look})`;
 }
@@ -129,7 +126,7 @@ export function isCutOff({ deaf, config }: Sight): boolean {
 export function confirmByHand(id: NodeId, sight: Sight): Advice {
   const confirm = mayConfirmDown(id, sight);
   if (confirm === undefined) return advise``;
-  const name = nameOf(id, sight.config);
+  const name = nameOfNode(sight.config.nodes, id);
   const isSilent = sight.silent?.has(id) === true || isCutOff(sight);
   const how = isSilent ? ' (at the host itself: its silence proves nothing)' : '';
   return advise`when you have made sure that ${name} is off${how}, run: ${confirm}`;
@@ -140,7 +137,7 @@ export function signOfPower(id: NodeId, sight: Sight): SignOfLife | undefined {
   const alive = signOfLife(id, sight);
   if (alive !== undefined) return alive;
   const { config, peers } = sight;
-  const name = nameOf(id, config);
+  const name = nameOfNode(config.nodes, id);
   const peer = peers.find((one) => one.id === id);
   const sign = sight.powered?.get(id);
   if (!isOnThisHost(id, config) && (peer?.refusedFor ?? Infinity) < config.heartbeat.deadtime)
@@ -167,7 +164,7 @@ export function signOfPower(id: NodeId, sight: Sight): SignOfLife | undefined {
 export function mayConfirmDown(id: NodeId, sight: Sight): Step | undefined {
   // Where the host has power, the command would be refused.
   if (signOfPower(id, sight) !== undefined || sight.booting?.has(id) === true) return undefined;
-  return confirmDown(nameOf(id, sight.config));
+  return confirmDown(nameOfNode(sight.config.nodes, id));
 }
 
 function sameKey(from: string, to: string, { config, peers }: Sight): Remedy {
@@ -192,11 +189,7 @@ function bothWays(self: NodeId, id: NodeId, config: Sight['config']): Remedy {
   const [from = '', to = ''] = [self, id].map(
     (one) => config.nodes.find((node) => node.id === one)?.addresses[0]?.ip,
   );
-  const ping = { command: ['ping', '-c', '3', '-I', from, to], on: nameOf(self, config) };
-  const [a, b] = [nameOf(self, config), nameOf(id, config)];
+  const ping = { command: ['ping', '-c', '3', '-I', from, to], on: nameOfNode(config.nodes, self) };
+  const [a, b] = [nameOfNode(config.nodes, self), nameOfNode(config.nodes, id)];
   return remedy(`packets pass from ${a} to ${b} as well: look at firewalls and the switch`, a, ping);
-}
-
-function nameOf(id: NodeId, { nodes }: Sight['config']): string {
-  return nameOfNode(nodes, id);
 }

@@ -28,7 +28,6 @@ export interface FenceStatusInput extends Sight {
   readonly now: Millis;
 }
 
-/** All fences in the ledger, newest first. */
 export function fenceHistory({
   config,
   ledger,
@@ -37,9 +36,9 @@ export function fenceHistory({
     .toReversed()
     .map(({ id, record }) => ({
       id,
-      node: nameOf(config, record.node),
+      node: nameOfNode(config.nodes, record.node),
       state: record.state,
-      by: nameOf(config, record.by),
+      by: nameOfNode(config.nodes, record.by),
       method: record.method,
       device: record.device ?? '',
       why: record.why ?? '',
@@ -72,7 +71,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     node: name,
     alive: isAlive ? [name] : undefined,
     since: nodeRecord(ledger, id).since,
-    fencer: run && nameOf(config, run.by),
+    fencer: run && nameOfNode(config.nodes, run.by),
     hasServices: servicesOn(id, config, ledger).length > 0,
     signs: isOpen ? whatIsSeen(id, input) : power === undefined ? [] : [power.what],
     ownLinks: mendOwnLinks(input),
@@ -86,7 +85,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
       ...facts,
       device: run.device,
       cause,
-      helper: nameOf(config, helper),
+      helper: nameOfNode(config.nodes, helper),
     });
   if (attempts === 0)
     return state === 'waiting'
@@ -113,7 +112,7 @@ export function byHand(
   run: FenceRecord | undefined,
   input: Sight & Pick<FenceStatusInput, 'config'>,
 ): readonly Advice[] {
-  const name = nameOf(input.config, id);
+  const name = nameOfNode(input.config.nodes, id);
   const confirm = confirmByHand(id, input);
   if (confirm.text !== '') return [confirm];
   const power = signOfPower(id, input);
@@ -125,8 +124,4 @@ export function byHand(
     power.wayOut,
     advise`switch ${name} off by hand: once it has no power, picket status names the command that confirms it`,
   ];
-}
-
-function nameOf(config: ClusterConfig, id: NodeId): string {
-  return nameOfNode(config.nodes, id);
 }

@@ -3,10 +3,10 @@
  * local copy that is outdated from one that an operator has edited.
  */
 import type { Part } from '#src/cluster/ledger/guest-records.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Files } from '#src/host/ports.ts';
 
 interface PartBaseline {
-  /** The digest of the cluster's text. */
   readonly cluster: string;
   /** The digest of the local text, which differs where another libvirt version formats it differently. */
   readonly local: string;
@@ -72,9 +72,5 @@ export function createBaselines(
 
 /** A missing or damaged baseline is safe: the cluster's state then takes precedence. */
 function parse(bytes: Uint8Array | undefined): Baseline {
-  try {
-    return (JSON.parse(new TextDecoder().decode(bytes)) as Baseline | null) ?? {};
-  } catch {
-    return {};
-  }
+  return parseJson<Baseline | null>(new TextDecoder().decode(bytes)) ?? {};
 }

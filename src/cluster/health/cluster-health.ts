@@ -9,10 +9,10 @@ import {
   healthRecord,
   healthySince,
   readHealth,
-  sameHealth,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
@@ -83,7 +83,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   return {
     told(node, text) {
       const record = readHealth(text);
-      if (record === undefined || sameHealth(record, recordOf(node))) return;
+      if (record === undefined || sameJson(record, recordOf(node))) return;
       const failing = Object.keys(record.checks).filter((check) => record.checks[check]?.ok === false);
       for (const check of Object.keys(record.checks)) {
         if (!failing.includes(check)) heard.delete(`${check}@${node}`);

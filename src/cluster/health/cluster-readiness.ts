@@ -9,15 +9,13 @@ import {
 } from '#src/cluster/ledger/readiness-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { ClusterHealthDeps } from './cluster-health.ts';
 
-export interface ClusterReadinessDeps {
-  readonly view: View;
-  readonly ledger: Ledger;
+export interface ClusterReadinessDeps
+  extends Pick<ClusterHealthDeps, 'view' | 'ledger' | 'clock' | 'submit'> {
   readonly agents: AgentRegistry;
-  readonly clock: Clock;
-  readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   /** Called when a node may take other services than before. */
   readonly changed: () => void;
 }

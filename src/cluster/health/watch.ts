@@ -12,7 +12,6 @@ import {
   type HealthState,
   healthKey,
   healthRecord,
-  sameHealth,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import type { Tell } from '#src/cluster/ledger/publisher.ts';
@@ -20,17 +19,16 @@ import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
+import { sameJson } from '#src/host/json.ts';
 import { type Clock, type Commands, type Files, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface HealthWatchDeps {
   readonly self: NodeId;
   readonly nodeName: string;
-  /** Boot id of the running kernel. */
   readonly boot: string;
   readonly config: () => Pick<ClusterConfig, 'health' | 'nodes'>;
   readonly ledger: () => Ledger;
-  /** Epoch of the active view; undefined while there is none. */
   readonly epoch: () => Epoch | undefined;
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
@@ -40,7 +38,6 @@ export interface HealthWatchDeps {
     readonly commands: Commands;
     readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
   };
-  /** Removes secrets from the output of a script. */
   readonly redact: (text: string) => string;
   readonly emit: (event: EventFields) => void;
 }
@@ -118,7 +115,6 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     publisher.follow();
   }
 
-  /** Results for the ledger; undefined while there are none. */
   function record(): HealthRecord | undefined {
     const unfence = deps.unfence();
     const known = unfence === undefined ? [...states] : [...states, [UNFENCE_CHECK, unfence] as const];
@@ -134,7 +130,7 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     tell: deps.tell,
     clock,
     fact: record,
-    isStored: (mine) => sameHealth(mine, healthRecord(deps.ledger(), deps.self)),
+    isStored: (mine) => sameJson(mine, healthRecord(deps.ledger(), deps.self)),
   });
 
   return {

@@ -2,23 +2,14 @@
  * The ledger's record of the configuration: which version is in force, and which services do not follow it yet. A
  * version is in force once all members have stored it.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
 
 export const CONFIG_KEY = 'config';
 
-/** Value of the record. */
-export interface ConfigRecord {
-  readonly version: number;
-  readonly digest: string;
-  /** Wall-clock ms. */
-  readonly at: Millis;
-  /** Operator and node that put the version in force: `root on node1`. */
-  readonly by: string;
-  readonly why: string;
-  /** Services that still run with an older version. */
+export interface ConfigRecord extends HistoryEntry {
   readonly changing: readonly ChangingService[];
 }
 
@@ -43,7 +34,6 @@ export function readConfigRecord(value: unknown): ConfigRecord | undefined {
   return Array.isArray(record.changing) ? record : { ...record, changing: [] };
 }
 
-/** Whether the service still runs with an older config version. */
 export function isChanging(ledger: Ledger, service: string): boolean {
   return configRecord(ledger)?.changing.some((change) => change.service === service) === true;
 }

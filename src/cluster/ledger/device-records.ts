@@ -30,7 +30,6 @@ export function devicesKey(node: NodeId): string {
   return `${DEVICES}${node}`;
 }
 
-/** Faults that the node has reported. */
 export function deviceFaults(ledger: Ledger, node: NodeId): readonly DeviceFault[] {
   const record = ledger.get(devicesKey(node))?.value as { readonly faults?: unknown } | null | undefined;
   return Array.isArray(record?.faults) ? record.faults.filter(isFault) : [];
@@ -52,7 +51,6 @@ export function devicesRecord(faults: Iterable<DeviceFault>, slowMs: unknown = 0
   return { faults: sorted.filter((fault) => fault.saysOff === true || told.includes(fault)), ...slow };
 }
 
-/** Record from a member's report; undefined when the text is none. */
 export function readDevices(text: string): DevicesRecord | undefined {
   try {
     const value = JSON.parse(text) as { readonly faults?: unknown; readonly slowMs?: unknown } | null;
@@ -67,8 +65,4 @@ export function readDevices(text: string): DevicesRecord | undefined {
 function isFault(value: unknown): value is DeviceFault {
   const { node, device, since, why } = (value ?? {}) as Partial<Record<keyof DeviceFault, unknown>>;
   return [node, device, why].every((one) => typeof one === 'string') && typeof since === 'number';
-}
-
-export function sameFaults(a: readonly DeviceFault[], b: readonly DeviceFault[]): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
 }

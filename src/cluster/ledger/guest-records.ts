@@ -1,4 +1,5 @@
 /** Ledger records of a guest: the digests of its newest state, and the disk images that it used last. Pure. */
+import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
@@ -13,7 +14,6 @@ export interface GuestRecord {
   readonly earlier: readonly string[];
   /** Wall-clock ms. */
   readonly at: Millis;
-  /** Name of the node that the text comes from. */
   readonly by: string;
 }
 
@@ -30,7 +30,6 @@ export interface UsedDisk {
 
 /** What the guest used when it last ran. */
 export interface UsageRecord {
-  /** Name of the node that ran it. */
   readonly by: string;
   /** When it started there or last switched an image (wall-clock ms). */
   readonly since: Millis;
@@ -75,7 +74,6 @@ export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefi
   return isUsage(value) ? value : undefined;
 }
 
-/** A member's report of a text that it has stored. */
 export interface TextReport extends Pick<GuestRecord, 'digest' | 'by'> {
   /** The digest that this text replaces, or empty for the first one. Released versions omit it. */
   readonly replaces?: string;
@@ -88,7 +86,7 @@ export function nextGuestRecord(
   text: string,
   at: Millis,
 ): GuestRecord | UsageRecord | undefined {
-  const report = parsed(text);
+  const report = parseJson(text);
   if (key.startsWith(PREFIXES.usage)) return isUsage(report) ? report : undefined;
   const before = (ledger.get(key)?.value ?? undefined) as GuestRecord | undefined;
   const { digest, by, replaces } = (report ?? {}) as Partial<TextReport>;
@@ -106,12 +104,4 @@ function isUsage(value: unknown): value is UsageRecord {
   return (
     typeof by === 'string' && typeof since === 'number' && Array.isArray(disks) && Array.isArray(consoles)
   );
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,6 @@
 /** Health of each node, kept in the ledger (`health:ID`): decides whether a node has what a service `needs`. Pure. */
 import type { ServiceConfig } from '#src/config/model.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -56,18 +57,9 @@ export function healthySince(record: HealthRecord | undefined, service: ServiceC
   return Math.max(0, ...service.needs.map((check) => record?.checks[check]?.since ?? 0));
 }
 
-/** Record from a member's report; undefined when the text is none. */
 export function readHealth(text: string): HealthRecord | undefined {
-  try {
-    const value = JSON.parse(text) as Partial<HealthRecord> | null;
-    const isRecord =
-      typeof value?.boot === 'string' && typeof value.checks === 'object' && value.checks !== null;
-    return isRecord ? (value as HealthRecord) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-export function sameHealth(a: HealthRecord | undefined, b: HealthRecord | undefined): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
+  const value = parseJson<Partial<HealthRecord> | null>(text);
+  const isRecord =
+    typeof value?.boot === 'string' && typeof value.checks === 'object' && value.checks !== null;
+  return isRecord ? (value as HealthRecord) : undefined;
 }

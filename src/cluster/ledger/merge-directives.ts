@@ -17,7 +17,10 @@ import {
   united,
   withoutThePast,
 } from './directive-versions.ts';
-import { withoutOverruled } from './overruled.ts';
+import { isGuestKey } from './guest-records.ts';
+import { isServiceKey } from './records.ts';
+
+type MemberLedger = Pick<Acceptance, 'member' | 'ledger'>;
 
 /** `configured`: all nodes of cluster.xml. */
 export function mergeWithDirectives(
@@ -103,4 +106,28 @@ function newest(
     .filter(({ value }) => value !== null && restricts(value) === stands)
     .toSorted((a, b) => compareStamps(a.stamp, b.stamp))
     .at(-1);
+}
+
+/**
+ * Service entries of a node that was fenced: what it noted alone until then is void, as the others went on without it.
+ * Epochs of two sides count in parallel, so the higher stamp may be on the wrong side. The ledgers, without the service
+ * entries and guest records of those that another one overrules.
+ */
+function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
+  return sides.map((side) => {
+    const fencers = sides.filter((other) => overrules(other, side) && !overrules(side, other));
+    const isVoid = (key: string): boolean =>
+      (isServiceKey(key) || isGuestKey(key)) && fencers.some(({ ledger }) => ledger.has(key));
+    return fencers.length === 0 ? side.ledger : new Map([...side.ledger].filter(([key]) => !isVoid(key)));
+  });
+}
+
+/**
+ * Whether one side knows that the other was off since it wrote its ledger: that ledger still names the incarnation that was
+ * fenced, or an earlier one, since a node names its new one with the first view that takes it in.
+ */
+function overrules({ ledger }: MemberLedger, { member, ledger: its }: MemberLedger): boolean {
+  const known = nodeRecord(ledger, member.id);
+  const own = nodeRecord(its, member.id).incarnation?.count;
+  return known.standing === 'fenced' && own !== undefined && own <= (known.incarnation?.count ?? 0);
 }

@@ -3,6 +3,7 @@
  * the ledger (`ready:ID`), so that every coordinator places services by it. Pure.
  */
 import type { Unready } from '#src/agents/agent.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** Value of the record. A service that is missing in it lacks nothing. */
@@ -45,13 +46,8 @@ export function isToldNow(ledger: Ledger, node: NodeId, mine: ReadinessRecord): 
   return JSON.stringify(readinessRecordOf(ledger, node)) === JSON.stringify(mine);
 }
 
-/** Record from a member's report; undefined when the text is none. */
 export function readReadiness(text: string): ReadinessRecord | undefined {
-  try {
-    return readRecord(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return parseJson(text, readRecord);
 }
 
 function readRecord(value: unknown): ReadinessRecord | undefined {

@@ -6,6 +6,7 @@
 import { legacySubject } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
@@ -15,7 +16,6 @@ export interface StoredWarning
   readonly subject?: string;
 }
 
-/** Value of the record. */
 export interface WarningsRecord {
   readonly warnings: readonly StoredWarning[];
 }
@@ -49,13 +49,8 @@ export function warningsOf(ledger: Ledger, node: NodeId): readonly StoredWarning
   return read(ledger.get(warningsKey(node))?.value)?.warnings ?? [];
 }
 
-/** Record from a member's report; undefined when the text is none. */
 export function readWarnings(text: string): WarningsRecord | undefined {
-  try {
-    return read(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return parseJson(text, read);
 }
 
 /** Compares only the fields that every release stores, so that an older coordinator is not sent the same record forever. */

@@ -3,6 +3,7 @@
  * must have been reset, and in the run folder, so that the next daemon of the same boot uses no longer ones. Pure.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Millis, Watchdog } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -50,15 +51,7 @@ export function readTerms(value: unknown): WatchdogTerms | undefined {
 
 /** As a member publishes them; undefined when the text is none of this. */
 export function publishedTerms(text: string): WatchdogTerms | undefined {
-  try {
-    return readTerms(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
-}
-
-export function sameTerms(a: WatchdogTerms | undefined, b: WatchdogTerms | undefined): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
+  return parseJson(text, readTerms);
 }
 
 /** Whether the node has `<method name="self">`: the others count it as off by time. */
@@ -66,7 +59,6 @@ export function fencesItself(nodes: ClusterConfig['nodes'], node: NodeId): boole
   return nodes.find(({ id }) => id === node)?.fence.some((method) => method.self === true) === true;
 }
 
-/** Terms that cluster.xml sets for that node. */
 export function configuredTerms(
   { heartbeat, quorum, nodes }: ClusterConfig,
   self: NodeId,

@@ -2,6 +2,7 @@
  * What this node has told its kernel about lockspaces, for the next daemon. Another boot knows nothing of it, as the kernel does not.
  * Each note is written so that a crash at any instant leads to one start too many, never to one too few.
  */
+import { parseJson } from '#src/host/json.ts';
 import type { Files } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Round } from './plan.ts';
@@ -9,9 +10,7 @@ import type { Round } from './plan.ts';
 export interface LockspaceNotes {
   /** Boot ids of the nodes that the kernel may connect to. One without a boot id is being added or removed. */
   readonly peers: Readonly<Record<NodeId, string>>;
-  /** The last start of each lockspace here. */
   readonly started: Readonly<Record<string, StartNote>>;
-  /** Number of the last event of each lockspace that was settled. */
   readonly settled: Readonly<Record<string, number>>;
   /** Lockspaces that this node left with a dirty journal, until the coordinator confirms that the others replay it. */
   readonly withdrawn: readonly string[];
@@ -53,12 +52,8 @@ export function createLockspaceNotes(
     async read() {
       const bytes = await files.read(path);
       if (bytes === undefined) return undefined;
-      try {
-        const stored = JSON.parse(new TextDecoder().decode(bytes)) as StoredNotes;
-        return stored.boot === boot ? { ...NO_NOTES, ...stored } : undefined;
-      } catch {
-        return undefined;
-      }
+      const stored = parseJson<StoredNotes | null>(new TextDecoder().decode(bytes));
+      return stored?.boot === boot ? { ...NO_NOTES, ...stored } : undefined;
     },
     write: (notes) =>
       files.writeDurably(path, new TextEncoder().encode(JSON.stringify({ ...notes, boot })), 0o600),

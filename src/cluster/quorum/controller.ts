@@ -12,7 +12,6 @@ import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
 import type {
@@ -32,7 +31,7 @@ import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createNoQuorum } from './no-quorum.ts';
-import { createQuorumWatch } from './watch.ts';
+import { createQuorumWatch, type QuorumWatch } from './watch.ts';
 import {
   createWatchdogController,
   type WatchdogController,
@@ -46,7 +45,6 @@ export interface QuorumControllerDeps
   readonly self: Member;
   readonly keys: ClusterKeys;
   readonly local: LocalServices;
-  /** See NodeLockspaces. */
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly ports: {
     readonly clock: Clock;
@@ -61,11 +59,10 @@ export interface QuorumControllerDeps
   readonly tell: WatchdogControllerDeps['tell'];
 }
 
-export interface QuorumController {
-  start(): Promise<void>;
+export interface QuorumController
+  extends Pick<QuorumWatch, 'start' | 'now' | 'useKeys' | 'waits' | 'warnings' | 'stop'> {
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
-  /** Whether the witness has promised its vote to the view that this node is about to propose. */
   votePromised(): boolean;
   /**
    * Whether the view being formed may fence and start. Throws, so that it is not formed, when it is the first one after
@@ -74,27 +71,16 @@ export interface QuorumController {
   merged(input: MergeInput, confirmedDown: ReadonlyMap<NodeId, unknown>): boolean;
   /** Whether this node's view may fence and start, as it was formed and as it is now; for its coordinator. */
   verdict(view: View): QuorumVerdict;
-  /** See cut-off.ts. */
   cutOff(): Promise<CutOff>;
   /** Check before the first shot at the node; for the coordinator. */
   permit(node: NodeId): FenceRequest['permit'];
-  /** Call it when a view became active or ended. */
   viewChanged(): void;
-  /** Why nothing is started here now. */
   forbidsStart(): string | undefined;
-  /** Why no replicated device is brought up here now. */
   forbidsGroundwork(): string | undefined;
   /** Takes down what must not be up without the watchdog, as this node leaves. False when something has stayed. */
   letGo(): Promise<boolean>;
-  /** This node's watchdog; undefined where the host gives no access to one. */
   readonly watchdog: WatchdogController | undefined;
-  useKeys(keys: ClusterKeys): void;
-  /** Verdict on the active view. */
-  now(): QuorumVerdict;
   witness(): WitnessStatus | undefined;
-  waits(): readonly Condition[];
-  warnings(): readonly Condition[];
-  stop(): void;
 }
 
 /** What membership asks of the quorum controller, which is made after it. */

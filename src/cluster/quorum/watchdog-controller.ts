@@ -19,7 +19,6 @@ import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredTerms,
   latestReset,
-  sameTerms,
   type WatchdogTerms,
   watchdogKey,
   watchdogTerms,
@@ -27,6 +26,7 @@ import {
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { sameJson } from '#src/host/json.ts';
 import {
   type Cancel,
   errorMessage,
@@ -41,7 +41,6 @@ import { isFresh, judgeFeeding } from './watchdog-policy.ts';
 
 export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   readonly self: NodeId;
-  /** Boot id of the kernel. */
   readonly boot: string;
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
@@ -56,7 +55,6 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
   /** Called each time that the watchdog may not be fed: what can be given up now spares the reset. */
   readonly refused: () => void;
   readonly ledger: () => Ledger;
-  /** Epoch of the active view; undefined while there is none. */
   readonly epoch: () => Epoch | undefined;
   readonly tell: Tell;
 }
@@ -70,7 +68,6 @@ export interface WatchdogController {
   armed(): boolean;
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
-  /** Whether the watchdog is that of this node's BMC, and is fed. */
   feedsBmc(): boolean;
   /**
    * Feeds now, if this node may. Returns until when (monotonic) its BMC last showed it as one that stands still, by the
@@ -262,7 +259,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     tell: deps.tell,
     clock,
     fact: terms,
-    isStored: (mine) => sameTerms(mine, watchdogTerms(deps.ledger(), deps.self)),
+    isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
   });
 
   function pace({ timeout }: Care): Millis {
@@ -360,7 +357,6 @@ function seconds(ms: Millis): string {
   return `${Math.max(0, Math.round(ms / 100) / 10)} s`;
 }
 
-/** Why a watchdog can't be opened, with the way out. Pure. */
 function whyNotOpen(device: string, error: unknown): string {
   const words = errorMessage(error);
   const wayOut = error instanceof HostError ? (WAYS_OUT[error.code] ?? '') : '';

@@ -1,15 +1,12 @@
 /** Note for the next daemon of the same boot about the watchdog that goes on between them. */
 
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
-import type { Files, Log, Millis } from '#src/host/ports.ts';
+import type { WatchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import type { Files, Log } from '#src/host/ports.ts';
 
-export interface WatchdogNote {
-  readonly boot: string;
+export interface WatchdogNote
+  extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
   readonly device: string;
-  readonly timeout: Millis;
-  readonly patience: Millis;
-  readonly strict: boolean;
-  readonly guardsDisks?: true;
   /** Whether a majority has heard the node since the last opening: then one more is allowed without a majority. */
   readonly heard: boolean;
 }

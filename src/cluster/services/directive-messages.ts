@@ -1,6 +1,6 @@
 /** Messages to operators about standby and reboots, one line each. Pure. */
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
+import { result } from '#src/cluster/base/result.ts';
 import type { Left } from './drain.ts';
 
 const SHOWN = 5;
@@ -19,7 +19,6 @@ export function emptied(name: string, { moving, stays }: Left): CommandResult {
   return result('SUCCESS', `${name} is in standby and empty`);
 }
 
-/** Services that keep a node from being empty, in words. */
 export function remains({ moving, stays }: Left): string {
   const lines = stays.map(({ service, why }) => `${service} stays (${why})`);
   return [
@@ -48,8 +47,4 @@ function list(items: readonly string[]): string {
 
 export function viewChanged(): CommandResult {
   return result('AGAIN', 'the view changed before that was stored; see picket status');
-}
-
-export function result(code: ResultCode, message: string): CommandResult {
-  return { code, message, owner: null };
 }

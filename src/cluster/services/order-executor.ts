@@ -22,19 +22,15 @@ import { createPartReports } from './part-reports.ts';
 
 export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly self: NodeId;
-  /** Boot id of the kernel. */
   readonly boot: string;
   readonly agreement: () => Agreement;
   readonly local: LocalServices;
-  /** Services of cluster.xml. */
   readonly services: () => readonly string[];
-  /** Node as a target of live migrations; undefined when cluster.xml has no such node. */
   readonly target: (node: NodeId) => MigrationTarget | undefined;
   /** Tells the coordinator; resolves with false when it could not be told. */
   readonly tell: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
-  /** Whether this daemon is about to restart. */
   readonly restarting: () => boolean;
   /** Why nothing may be started here, whoever orders it. */
   readonly forbidsStart: () => string | undefined;
@@ -273,5 +269,5 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
 
 function unknownTarget(node: NodeId): TreeResult {
   const reason = `cluster.xml here has no node ${node}`;
-  return { ok: false, reason, stopNeeded: false, dropped: false };
+  return { ok: false, reason, dropped: false };
 }

@@ -1,11 +1,13 @@
 /** Converts a Heartbeat set-up (ha.cf, haresources) to cluster.xml, for `picket config import`. Pure. */
+
+import { formatDuration } from '#src/config/duration.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { type AddressTable, assignAddresses, type GivenAddress } from './addresses.ts';
 import { type ConvertedFencing, convertFencing, type FencingOptions, type SecretFile } from './fencing.ts';
-import { createFindings, type Finding } from './findings.ts';
-import { type HaCf, readHaCf } from './ha-cf.ts';
+import { createFindings, type Finding, type Findings } from './findings.ts';
+import { type HaCf, readHaCf, TIMES } from './ha-cf.ts';
 import { readDirectives, type SourceText } from './ha-cf-lines.ts';
 import { convertServices } from './services.ts';
-import { convertTimes } from './timing.ts';
 import { writeXml, type XmlText } from './xml-text.ts';
 
 export interface HeartbeatSetup {
@@ -35,12 +37,13 @@ export interface ImportResult {
 
 const DEFAULT_NAME = 'ha-cluster';
 
+const SECOND = 1000;
+
 /** The file that a `stonith TYPE FILE` line names: its content is the device's parameters. */
 export function namedStonithFile(haCf: SourceText): string | undefined {
   return readDirectives(haCf).find(({ word }) => word === 'stonith')?.words[1];
 }
 
-/** Removes characters that XML can't hold. */
 function writable(source: SourceText): SourceText {
   return {
     ...source,
@@ -126,4 +129,49 @@ function nodes(
       children: [...own, ...(fence.length === 0 ? [] : [{ name: 'fence', children: fence }])],
     };
   });
+}
+
+/**
+ * Converts times to attributes of `<heartbeat>`. Missing ones get Heartbeat's defaults: the cluster runs with them.
+ * Always returns all four times, in an order that `picket check` accepts; what had to be changed for that is noted.
+ */
+function convertTimes({ file, times }: HaCf, findings: Findings): Readonly<Record<string, string>> {
+  const whole = { file, line: undefined };
+  const keepalive = times.keepalive?.value ?? SECOND;
+  const deadtime = times.deadtime?.value ?? 30 * SECOND;
+  if (deadtime <= 2 * keepalive) {
+    const message = `deadtime ${formatDuration(deadtime)} must be more than two keepalives of ${formatDuration(keepalive)}, for Heartbeat too`;
+    findings.problem(times.deadtime?.place ?? times.keepalive?.place ?? whole, message);
+  }
+  const result = {
+    keepalive,
+    warntime: times.warntime?.value ?? Math.round(deadtime / 2),
+    deadtime,
+    initdead: times.initdead?.value ?? defaultInitdead(deadtime),
+  };
+  if (result.warntime <= keepalive || result.warntime >= deadtime) {
+    const better = Math.round((keepalive + deadtime) / 2);
+    findings.note(
+      times.warntime?.place ?? whole,
+      `warntime ${formatDuration(result.warntime)} became ${formatDuration(better)}: it must lie between keepalive and deadtime`,
+    );
+    result.warntime = better;
+  }
+  if (result.initdead < deadtime) {
+    const message = `initdead ${formatDuration(result.initdead)} became ${formatDuration(deadtime)}: it must not be shorter than deadtime`;
+    findings.note(times.initdead?.place ?? whole, message);
+    result.initdead = deadtime;
+  }
+  const absent = TIMES.filter((name) => times[name] === undefined);
+  if (absent.length > 0) {
+    const list = absent.map((name) => `${name} ${formatDuration(result[name])}`).join(', ');
+    findings.note(whole, `not set there, so Heartbeat's defaults were written: ${list}`);
+  }
+  return Object.fromEntries(TIMES.map((name) => [name, formatDuration(result[name])]));
+}
+
+/** Heartbeat's default of initdead: deadtime when that is long, else twice as long, and at least 12 s. */
+function defaultInitdead(deadtime: Millis): Millis {
+  if (deadtime > 10 * SECOND) return deadtime;
+  return deadtime < 6 * SECOND ? 12 * SECOND : 2 * deadtime;
 }

@@ -3,7 +3,7 @@
  * and the init scripts of the host. The arguments of Heartbeat's own scripts are those that the scripts print as their
  * usage.
  */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp, ipv4Bits } from '#src/config/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 
 /** A resource before it gets its final name. */
@@ -201,10 +201,7 @@ function readIp(values: readonly string[]): ScriptResult {
 function prefixLength(mask: string, isIpv6: boolean): string | null {
   if (/^\d{1,3}$/.test(mask)) return Number(mask) <= (isIpv6 ? 128 : 32) ? mask : null;
   if (isIpv6 || canonicalIp(mask) === undefined) return null;
-  const bits = mask
-    .split('.')
-    .map((part) => Number(part).toString(2).padStart(8, '0'))
-    .join('');
+  const bits = ipv4Bits(mask);
   return /^1*0*$/.test(bits) ? String(bits.lastIndexOf('1') + 1) : null;
 }
 

@@ -7,9 +7,7 @@ export interface XmlAttribute {
   readonly name: string;
   /** Entities resolved, line ends and tabs turned into spaces. */
   readonly value: string;
-  /** Place of the value's first character. */
   readonly at: Position;
-  /** Place of the name's first character. */
   readonly nameAt: Position;
 }
 
@@ -17,8 +15,12 @@ export interface XmlElement extends Place {
   readonly name: string;
   readonly attributes: ReadonlyMap<string, XmlAttribute>;
   readonly children: readonly XmlElement[];
-  /** The opening `<`. */
   readonly at: Position;
   /** `/cluster/rm/service[web]`: names of the elements, with what their `name` or `ref` says. */
   readonly path: string;
+}
+
+/** Stands for an omitted element, so that problems with its defaults are reported at the parent. */
+export function emptyElement(name: string, { at, path }: XmlElement): XmlElement {
+  return { name, attributes: new Map(), children: [], at, path };
 }

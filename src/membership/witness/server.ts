@@ -4,7 +4,7 @@
  * A replayed request changes nothing: a request counts only under the name that the witness gave itself at its start,
  * and with a higher sequence than any before of that incarnation.
  */
-import { type Clock, HostError, type Log, type Random } from '#src/host/ports.ts';
+import { type Host, HostError } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
@@ -12,11 +12,8 @@ import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
 import { type Holder, judgeVote, type StoredVote, sameVote } from './rule.ts';
 
-export interface WitnessServerDeps {
+export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
   readonly keys: ClusterKeys;
-  readonly random: Random;
-  readonly clock: Clock;
-  readonly log: Log;
   /** The vote that was stored before this start: its members count as just heard. */
   readonly initial: StoredVote | undefined;
   /** Stores the vote; resolves when it is on the disk, rejects with HostError. */

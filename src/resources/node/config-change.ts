@@ -12,7 +12,6 @@ import type { Monitoring } from './monitoring.ts';
 import type { Work } from './resource-runner.ts';
 import { startAll, stopAll, type TreeDeps } from './tree-runner.ts';
 
-/** Fields of a service on this node that a configuration change needs. */
 export interface Changing {
   readonly id: string;
   readonly phase: LocalPhase;
@@ -23,7 +22,6 @@ export interface ChangerDeps<S extends Changing> {
   readonly registry: AgentRegistry;
   readonly trees: TreeDeps;
   readonly monitoring: Pick<Monitoring, 'end'>;
-  /** The service in the current configuration. */
   readonly configured: (id: string) => ServiceConfig | undefined;
   /** Called when a resource is in no defined state: it may run, and only a stop of the whole service repairs that. */
   readonly broken: (service: S) => void;
@@ -80,7 +78,6 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
         return failed(service, {
           ok: false,
           reason: `${ids(found.stop).join(', ')} must stop before the rest can start`,
-          stopNeeded: true,
           dropped: false,
         });
       }
@@ -108,7 +105,6 @@ function ids(resources: readonly ResourceConfig[]): readonly string[] {
   return resources.map(({ id }) => id);
 }
 
-/** The service without these resources and what is inside them. */
 function without(service: ServiceConfig, gone: ReadonlySet<ResourceConfig>): ServiceConfig {
   const keep = (siblings: readonly ResourceConfig[]): readonly ResourceConfig[] =>
     siblings

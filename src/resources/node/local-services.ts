@@ -147,9 +147,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   async function order(id: string, kind: OrderKind, progressed?: Progress): Promise<OrderResult> {
     if (!closed) return local(id).orders.add(kind, () => makeOrder(id, kind, progressed));
     const reason = 'the daemon is ending';
-    return isLook(kind)
-      ? { state: 'may-run', reason }
-      : { ok: false, reason, stopNeeded: false, dropped: true };
+    return isLook(kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: true };
   }
 
   return {

@@ -10,7 +10,7 @@ import type {
 } from '#src/agents/agent.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Clock, Commands, Files, Log, Millis } from '#src/host/ports.ts';
+import type { Host, Log, Millis } from '#src/host/ports.ts';
 import type { LocalState, ServicePart } from '#src/resources/service-entry.ts';
 
 export interface Degraded {
@@ -24,7 +24,7 @@ export interface Degraded {
 export interface LocalServices {
   /**
    * Starts the resources in startOrder, one after another; the first failure ends it. A start that was refused before
-   * anything was done needs no stop (`stopNeeded` false). Never rejects.
+   * anything was done needs no stop. Never rejects.
    */
   start(serviceId: string): Promise<TreeResult>;
   /**
@@ -71,7 +71,6 @@ export interface LocalServices {
   control(serviceId: string, action: GuestAction): Promise<TreeResult>;
   /** Only ends the monitoring. A running service is `may-run` then, and the configuration of its start is forgotten. */
   release(serviceId: string): void;
-  /** State of the service that this node can confirm right now. */
   localState(serviceId: string): LocalState;
   /** Forgets the starts and stops that have not begun; they resolve with `dropped`. */
   dropQueued(): void;
@@ -95,9 +94,7 @@ export interface LocalServices {
    * be called once, before anything else. Never rejects.
    */
   recover(): Promise<void>;
-  /** Whether no operation is in progress or queued. */
   idle(): boolean;
-  /** Standing problems in words (the disk is full ...). */
   warnings(): readonly Condition[];
   /** Resources that run here, but not well; `warnings` has them, too. */
   degraded(): readonly Degraded[];
@@ -113,7 +110,6 @@ export interface Groundworks {
   known(type: string): readonly KnownGround[];
   /** Call it when a migration may have begun or ended: what was shared for it is put right at once. */
   check(): void;
-  /** Whether anything may be up here. */
   mayBeUp(): boolean;
   /** Takes all of it down while `forbidsGroundwork` holds and nothing runs on it. What fails stays up. Never rejects. */
   takeDown(): Promise<void>;
@@ -134,8 +130,6 @@ export type TreeResult =
       readonly ok: false;
       /** Reason in one line, with the name of the resource. */
       readonly reason: string;
-      /** False when nothing was done, so that there is nothing to clean up. */
-      readonly stopNeeded: boolean;
       /** The order was dropped or overtaken before it began. */
       readonly dropped: boolean;
       /** See OperationResult. */
@@ -170,7 +164,6 @@ export type LocalEvent =
       readonly ms: Millis;
       readonly reason: string;
     }
-  /** A resource of a running service failed. Reported once; the monitoring of the service has ended. */
   | { readonly type: 'failed'; readonly service: string; readonly resource: string; readonly reason: string }
   /** An independent resource is recovered on its own; after `stopped`, `retried` and `may-run` see ServicePart. */
   | {
@@ -180,7 +173,6 @@ export type LocalEvent =
       readonly state: 'restarting' | 'leaving' | 'restored' | ServicePart['state'];
       readonly reason: string;
     }
-  /** Progress of a live migration away from here. */
   | {
       readonly type: 'migrating';
       readonly service: string;
@@ -196,18 +188,13 @@ export type LocalEvent =
       readonly reason: string;
     };
 
-export interface LocalPorts {
-  readonly clock: Clock;
-  readonly commands: Commands;
-  readonly files: Files;
-}
+export type LocalPorts = Pick<Host, 'clock' | 'commands' | 'files'>;
 
 export interface LocalDeps {
   readonly registry: AgentRegistry;
   readonly ports: LocalPorts;
   readonly log: Log;
   readonly services: readonly ServiceConfig[];
-  /** Name of the configuration to which `services` belongs. */
   readonly configId?: string;
   /** A service in the earlier configuration of that name; undefined when nobody knows it any more. */
   readonly earlier?: (configId: string, service: string) => Promise<ServiceConfig | undefined>;
@@ -237,4 +224,8 @@ export interface LocalDeps {
   /** Called each time an agent finds that only a reset mends this host, with the reason. */
   readonly needsReset?: (why: string) => void;
   readonly reported: (event: LocalEvent) => void;
+}
+
+export function treeFailure(reason: string): TreeResult {
+  return { ok: false, reason, dropped: false };
 }

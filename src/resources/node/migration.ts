@@ -8,12 +8,11 @@ import { startOrder } from '#src/config/order.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';
-import type { ProbeResult, TreeResult } from './local-types.ts';
+import { type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { ResourceRunner, Work } from './resource-runner.ts';
 
-/** Fields of a service on this node that a migration needs. */
 export interface Migrating {
   readonly id: string;
   readonly phase: LocalPhase;
@@ -22,7 +21,6 @@ export interface Migrating {
 
 export interface LocalMigrationDeps<S extends Migrating> {
   readonly runner: Pick<ResourceRunner, 'share' | 'prepare' | 'migrate'>;
-  /** See migrantOf. */
   readonly migrant: (service: ServiceConfig) => Migrant | undefined;
   readonly monitoring: Pick<Monitoring, 'end'>;
   /** The service in the configuration with which the order came: it runs like that at its source. */
@@ -54,14 +52,15 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     problem: string | undefined,
     groups: ProcessId[],
   ): Promise<TreeResult> {
-    if (problem !== undefined) return failed(`cannot note the operation on disk: ${problem}`);
+    if (problem !== undefined) return treeFailure(`cannot note the operation on disk: ${problem}`);
     const found = await deps.look(service, order);
     // Remains of an earlier migration may vanish, or start to run.
-    if (found.state !== 'stopped') return failed(found.reason || `it is found ${found.state} there already`);
+    if (found.state !== 'stopped')
+      return treeFailure(found.reason || `it is found ${found.state} there already`);
     const config = deps.startsAs(service, order);
-    if (config === undefined) return failed('the configuration of this node does not have this service');
+    if (config === undefined) return treeFailure('the configuration of this node does not have this service');
     const migrant = deps.migrant(config);
-    if (migrant === undefined) return failed(CANNOT);
+    if (migrant === undefined) return treeFailure(CANNOT);
     await deps.noteConfig(service, order);
     step(service, 'await');
     service.active = config;
@@ -69,13 +68,13 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     const work = deps.work(service, order, groups);
     // All or none: whatever was shared before a failure is stopped here when the migration is given up.
     for (const resource of beneath) {
-      if (order.cancel.signal.aborted) return failed(INTERRUPTED);
+      if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
       const shared = await runner.share(resource, work);
-      if (!shared.ok) return failed(`${resource.id}: ${shared.reason}`);
+      if (!shared.ok) return treeFailure(`${resource.id}: ${shared.reason}`);
     }
-    if (order.cancel.signal.aborted) return failed(INTERRUPTED);
+    if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
     const result = await runner.prepare(guest, work);
-    return result.ok ? { ok: true } : failed(`${guest.id}: ${result.reason}`);
+    return result.ok ? { ok: true } : treeFailure(`${guest.id}: ${result.reason}`);
   }
 
   async function migrate(
@@ -84,19 +83,19 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     problem: string | undefined,
     groups: ProcessId[],
   ): Promise<TreeResult> {
-    if (problem !== undefined) return failed(`cannot note the operation on disk: ${problem}`);
+    if (problem !== undefined) return treeFailure(`cannot note the operation on disk: ${problem}`);
     const { active } = service;
     const { progressed } = order;
     if (service.phase !== 'running' || active === undefined || progressed === undefined)
-      return failed('it is not known to run there');
+      return treeFailure('it is not known to run there');
     // `active` counts, not cluster.xml: resources that an earlier version of it had may still run.
     const guest = deps.migrant(active)?.guest;
-    if (guest === undefined) return failed(CANNOT);
+    if (guest === undefined) return treeFailure(CANNOT);
     await deps.monitoring.end(service.id);
     step(service, 'leave');
-    if (order.cancel.signal.aborted) return failed(INTERRUPTED);
+    if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
     const result = await runner.migrate(guest, deps.work(service, order, groups), progressed);
-    return result.ok ? { ok: true } : failed(`${guest.id}: ${result.reason}`);
+    return result.ok ? { ok: true } : treeFailure(`${guest.id}: ${result.reason}`);
   }
 
   return {
@@ -124,7 +123,7 @@ export async function lendBeneath(
 ): Promise<TreeResult> {
   for (const resource of (active && migrant(active)?.beneath) ?? []) {
     const lent = await runner.lend(id, resource);
-    if (!lent.ok) return failed(`${resource.id}: ${lent.reason}`);
+    if (!lent.ok) return treeFailure(`${resource.id}: ${lent.reason}`);
   }
   return { ok: true };
 }
@@ -135,12 +134,8 @@ export async function controlGuests(
   config: ServiceConfig | undefined,
   action: GuestAction,
 ): Promise<TreeResult> {
-  if (config === undefined) return failed('the configuration of this node does not have this service');
+  if (config === undefined) return treeFailure('the configuration of this node does not have this service');
   const results = await Promise.all(startOrder(config).map((one) => runner.control(config.id, one, action)));
   const failure = results.find((result) => !result.ok);
-  return failure === undefined ? { ok: true } : failed(failure.reason);
-}
-
-function failed(reason: string): TreeResult {
-  return { ok: false, reason, stopNeeded: false, dropped: false };
+  return failure === undefined ? { ok: true } : treeFailure(failure.reason);
 }

@@ -1,11 +1,8 @@
 /** Looks at the resources of running services at their intervals, and says when one of them has failed. */
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { Degraded, LocalEvent } from './local-types.ts';
-import type { ResourceRunner } from './resource-runner.ts';
-import { type ResourceWatch, watchResource } from './resource-watch.ts';
-import type { Slots } from './slots.ts';
+import { type ResourceWatch, type WatchDeps, watchResource } from './resource-watch.ts';
 
 export interface Monitoring {
   /**
@@ -28,17 +25,12 @@ export interface Monitoring {
   degraded(): readonly Degraded[];
 }
 
-export interface MonitoringDeps {
-  readonly clock: Clock;
-  readonly runner: ResourceRunner;
-  /** Limit of looks at the same time, all services together. */
-  readonly slots: Slots;
+export interface MonitoringDeps extends WatchDeps {
   /** Called when a resource (Place.name) has failed. The looks at it have ended; those at the others go on. */
   readonly failed: (service: string, name: string, reason: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }
 
-/** Watches of one service, by the name of the resource. */
 type Session = Map<string, ResourceWatch>;
 
 export function createMonitoring(deps: MonitoringDeps): Monitoring {

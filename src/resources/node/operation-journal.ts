@@ -2,14 +2,7 @@
  * Notes on disk which operations are in progress on this node, and which services were started in this boot, so that a
  * daemon that comes back after a crash can end what its predecessor had begun. One write serves all that wait for it.
  */
-import {
-  type Cancel,
-  type Clock,
-  errorMessage,
-  type Files,
-  type Log,
-  type ProcessId,
-} from '#src/host/ports.ts';
+import { type Cancel, errorMessage, type Host, type ProcessId } from '#src/host/ports.ts';
 import { type Journal, type NotedOperation, parseJournal } from './journal-format.ts';
 
 /** Delay after which notes that nobody waits for (groups, ends of operations) are written together. */
@@ -42,10 +35,7 @@ export interface OperationJournal {
   close(): Promise<void>;
 }
 
-export interface JournalDeps {
-  readonly clock: Clock;
-  readonly files: Files;
-  readonly log: Log;
+export interface JournalDeps extends Pick<Host, 'clock' | 'files' | 'log'> {
   readonly path: string;
   readonly bootId: string;
 }

@@ -6,7 +6,7 @@ import { migrantOf } from '#src/resources/migratable.ts';
 import { createChanger, isTouched } from './config-change.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { advance, INITIAL, type LocalPhase, type LocalStep } from './local-machine.ts';
-import type { LocalDeps, ProbeResult, TreeResult } from './local-types.ts';
+import { type LocalDeps, type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';
 import { createLocalMigration } from './migration.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
@@ -18,7 +18,6 @@ import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from 
 import { probeTree } from './tree-probe.ts';
 import { startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
 
-/** A service on this node. */
 export interface Local {
   readonly id: string;
   readonly orders: OrderQueue;
@@ -35,9 +34,7 @@ export interface PerformerDeps {
   readonly trees: TreeDeps;
   readonly journal: OperationJournal;
   readonly monitoring: Monitoring;
-  /** The service in the current configuration. */
   readonly configured: (id: string) => ServiceConfig | undefined;
-  /** Name of that configuration. */
   readonly configId: () => string | undefined;
   readonly mendSoon: (service: Local) => void;
 }
@@ -137,9 +134,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
       if (order.kind === 'mend' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);
       service.phase = 'broken';
       journal.done(order.id, true);
-      return isLook(order.kind)
-        ? { state: 'may-run', reason }
-        : { ok: false, reason, stopNeeded: true, dropped: false };
+      return isLook(order.kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: false };
     }
   }
 
@@ -148,7 +143,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const refusal = whyNotStart(config, problem);
     if (config === undefined || refusal !== undefined) {
       journal.done(order.id, undefined);
-      return { ok: false, reason: refusal ?? 'not configured', stopNeeded: false, dropped: false };
+      return { ok: false, reason: refusal ?? 'not configured', dropped: false };
     }
     if (config !== order.service) await noteConfig(service, order);
     if (service.phase === 'stopped')
@@ -169,12 +164,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     if (result.ok && !isRepeated && order.outlivedView) {
       Object.assign(service, { phase, active });
       journal.done(order.id, undefined);
-      return {
-        ok: false,
-        reason: 'the membership changed before the start',
-        stopNeeded: false,
-        dropped: true,
-      };
+      return { ok: false, reason: 'the membership changed before the start', dropped: true };
     }
     if (result.ok)
       result = await startTree(trees, config, job, (root, reason) =>
@@ -231,13 +221,13 @@ export function createPerformer(deps: PerformerDeps): Performer {
     let result: TreeResult;
     if (order.kind === 'stop-changed') {
       result =
-        left === undefined ? await changer.shrink(service, work(service, order, groups)) : notStopped(left);
+        left === undefined ? await changer.shrink(service, work(service, order, groups)) : treeFailure(left);
     } else if (unfit === undefined) {
       await noteConfig(service, order);
       result = await changer.grow(service, work(service, order, groups));
       if (!result.ok) noteHanging(service, order, groups);
     } else {
-      result = notStopped(unfit);
+      result = treeFailure(unfit);
     }
     const grew = order.kind === 'start-changed' && unfit === undefined && service.active !== undefined;
     if (!hangs(order)) journal.done(order.id, grew ? true : undefined);
@@ -264,7 +254,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     endTries(service.subtrees);
     await monitoring.end(service.id);
     const left = await whatIsLeft(service.id);
-    const result = left === undefined ? await stopKnown(service, order, config, begun) : notStopped(left);
+    const result = left === undefined ? await stopKnown(service, order, config, begun) : treeFailure(left);
     step(service, result.ok ? 'stopped' : 'stop-failed');
     if (result.ok) service.active = undefined;
     if (result.ok) resetSubtrees(service.subtrees);
@@ -279,7 +269,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     begun: boolean,
   ): Promise<TreeResult> {
     if (config === undefined) {
-      return begun ? notStopped('it was started here, but is no longer in the configuration') : { ok: true };
+      return begun ? treeFailure('it was started here, but is no longer in the configuration') : { ok: true };
     }
     const foreign = startOrder(config).some(({ type }) => registry.find(type) === undefined);
     // No start of such a service succeeds here, so there is nothing that only the missing agent could stop.
@@ -395,8 +385,4 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   return { perform, monitor, recovery, recover };
-}
-
-function notStopped(reason: string): TreeResult {
-  return { ok: false, reason, stopNeeded: true, dropped: false };
 }

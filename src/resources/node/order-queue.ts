@@ -29,7 +29,6 @@ export interface Progress {
   readonly progress: (progress: MigrationProgress) => void;
 }
 
-/** Result of an order: a ProbeResult for a look, else a TreeResult. */
 export type OrderResult = TreeResult | ProbeResult;
 
 export interface Order {
@@ -73,11 +72,9 @@ const STARTS: ReadonlySet<OrderKind> = new Set([
 export interface OrderQueue {
   /** Calls `make` for a new order, unless an equal one is outstanding, whose promise is returned then. */
   add(kind: OrderKind, make: () => Order): Promise<OrderResult>;
-  /** The order that had its turn has been carried out. */
   finished(): void;
   /** Interrupts a migration that is in progress. */
   breakOff(reason: string): void;
-  /** Drops starts and stops that have not begun. */
   drop(): void;
   /** Whether an order that can change whether the service runs is in progress or queued. */
   busy(): boolean;
@@ -99,7 +96,7 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
     const all = current === undefined ? queue : [current, ...queue];
     for (const order of all.filter((each) => each.state === 'queued' && unwanted(each))) {
       order.state = 'dropped';
-      order.resolve({ ok: false, reason, stopNeeded: false, dropped: true });
+      order.resolve({ ok: false, reason, dropped: true });
       dropped(order);
     }
     queue = queue.filter((order) => order.state !== 'dropped');

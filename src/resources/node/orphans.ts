@@ -1,13 +1,5 @@
 /** Ends the programs of operations whose daemon is gone, before anyone looks at what runs here. */
-import {
-  type Clock,
-  type Commands,
-  type Files,
-  type Log,
-  type Millis,
-  type ProcessId,
-  pause,
-} from '#src/host/ports.ts';
+import { type Files, type Host, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { MARK } from './process-marks.ts';
 
@@ -15,12 +7,7 @@ const TERM_WAIT_MS = 3_000;
 const KILL_WAIT_MS = 5_000;
 const POLL_MS = 50;
 
-export interface OrphanDeps {
-  readonly clock: Clock;
-  readonly commands: Commands;
-  readonly files: Files;
-  readonly log: Log;
-}
+export type OrphanDeps = Pick<Host, 'clock' | 'commands' | 'files' | 'log'>;
 
 /**
  * TERM, then KILL, to every process group that was noted or carries the mark of one of the operations. Resolves with

@@ -15,7 +15,6 @@ import type { LocalDeps } from './local-types.ts';
 import type { Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';
 import { effectiveTiming } from './resource-timing.ts';
-import { createUntouched, type Untouched } from './untouched.ts';
 
 /** An agent that has not ended this long after its deadline is given up: told to end, and remembered until it does. */
 const OVERDUE_MS = 15_000;
@@ -24,7 +23,6 @@ const RESTORE_MS = 90_000;
 const LOOK_MS = 15_000;
 const NOTHING: OperationResult = { ok: true };
 
-/** The order on behalf of which a resource is worked on. */
 export interface Work {
   readonly service: string;
   /** Name of the operation in the journal. */
@@ -44,24 +42,19 @@ export interface LookKind {
 }
 
 export interface ResourceRunner {
-  /** Whether this version has an agent for the type. */
   knows(resource: ResourceConfig): boolean;
   /** False for a type that two nodes use at the same time during a migration. */
   readonly isExclusive: (resource: ResourceConfig) => boolean;
   readonly isGuest: (resource: ResourceConfig) => boolean;
-  /** The systemd units that run these resources. */
   unitsOf(resources: readonly ResourceConfig[]): readonly string[];
   /** Whether a monitor has reported "not running" for the resource since this daemon started. */
   wasSeenStopped(service: string, resource: ResourceConfig): boolean;
   timing(service: string, resource: ResourceConfig): Promise<AgentTiming>;
   run(op: 'start' | 'stop', resource: ResourceConfig, work: Work): Promise<OperationResult>;
-  /** Which resources no start has touched. */
   readonly untouched: Pick<Untouched, 'foundDown' | 'explains'>;
   /** See Agent.share. Fails for a type that can't be on two nodes. */
   share(resource: ResourceConfig, work: Work): Promise<OperationResult>;
-  /** See Agent.lend. */
   lend(service: string, resource: ResourceConfig): Promise<OperationResult>;
-  /** See Groundwork. */
   restore(service: string, resource: ResourceConfig): Promise<OperationResult>;
   takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
   lookAtGroundwork(service: string, resource: ResourceConfig): Promise<Unready>;
@@ -77,7 +70,6 @@ export interface ResourceRunner {
     cancel: AbortSignal,
   ): Promise<MonitorResult>;
   watch(service: string, resource: ResourceConfig, changed: () => void): () => void;
-  /** See Agent.objection. */
   objection(service: string, resource: ResourceConfig): Promise<string | undefined>;
   /**
    * Waits for the operations on that service that were given up, 15 s at most. False when one still goes on: then
@@ -98,9 +90,21 @@ export interface RunnerDeps
     | 'needsReset'
     | 'coordinatorResumes'
   > {
-  /** See Operation.unnoted. */
   readonly unnoted?: (service: string) => boolean;
 }
+
+interface Untouched {
+  /** Nothing of these runs: a look or a stop has proven it. */
+  foundDown(service: string, resources: readonly string[]): void;
+  started(service: string, resource: string, result: OperationResult): void;
+  stopped(service: string, resource: string, result: OperationResult): void;
+  /** Takes note of a look: somebody may have started the resource without Picket. */
+  looked(service: string, resource: string, look: MonitorResult): void;
+  /** Whether a stop with this result had nothing to stop, as far as Picket itself has started anything. */
+  explains(service: string, resource: string, result: OperationResult): boolean;
+}
+
+type Refusal = Extract<OperationResult, { readonly ok: false }>['unable'];
 
 /** None of its functions rejects: an agent that throws has failed. */
 export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
@@ -317,4 +321,37 @@ function unknown(reason: string): MonitorResult {
 
 function seconds(duration: Millis): string {
   return `${Math.round(duration / 100) / 10} s`;
+}
+
+/**
+ * Remembers which resources can't run here because their last start was refused before it did anything ("not
+ * installed"), or was never tried. An agent that refuses everything refuses the stop as well: then that stop has nothing
+ * to stop. What was not proven down before, or was seen to run since, is never called untouched (S7).
+ */
+function createUntouched(): Untouched {
+  /** Resources known to be down, by service and resource, with the refusal of the start since then, if any. */
+  const down = new Map<string, Refusal>();
+  const key = (service: string, resource: string): string => `${service} ${resource}`;
+  return {
+    foundDown(service, resources) {
+      for (const resource of resources) down.set(key(service, resource), undefined);
+    },
+    started(service, resource, result) {
+      const id = key(service, resource);
+      if (result.ok || result.unable === undefined || !down.has(id)) down.delete(id);
+      else down.set(id, result.unable);
+    },
+    stopped(service, resource, result) {
+      if (result.ok) down.set(key(service, resource), undefined);
+    },
+    looked(service, resource, { status }) {
+      if (status !== 'not-running' && status !== 'unknown') down.delete(key(service, resource));
+    },
+    explains(service, resource, result) {
+      const id = key(service, resource);
+      if (result.ok || result.unable === undefined || !down.has(id)) return false;
+      const refused = down.get(id);
+      return refused === undefined || refused === result.unable;
+    },
+  };
 }

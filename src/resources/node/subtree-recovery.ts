@@ -12,7 +12,7 @@ import type { Millis, ProcessId } from '#src/host/ports.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 import type { LocalPhase } from './local-machine.ts';
-import type { LocalEvent, TreeResult } from './local-types.ts';
+import { type LocalEvent, type TreeResult, treeFailure } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { Work } from './resource-runner.ts';
@@ -38,9 +38,7 @@ export interface RecoveryDeps<S extends Recoverable> {
   readonly whatIsLeft: (id: string) => Promise<string | undefined>;
   /** Whether this node is sure that the service is still to run here. */
   readonly mayMend: (service: S) => boolean;
-  /** Orders `mend` for that service. */
   readonly mendSoon: (service: S) => void;
-  /** Called when the service has failed as a whole. */
   readonly serviceFailed: (service: S, resource: string, reason: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }
@@ -62,7 +60,6 @@ export interface SubtreeRecovery<S extends Recoverable> {
 
 /** Delay before the next try of a resource that did not start, when its agent has no interval of its own. */
 const TRY_AGAIN_MS: Millis = 60_000;
-/** Pause before this node asks `mayMend` again. */
 const ASK_AGAIN_MS: Millis = 1_000;
 /** Key of that timer in `tries`; the others are names of resources. */
 const PERMISSION = '';
@@ -271,7 +268,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     },
     async convalesce(service, order, problem) {
       const { subtrees } = service;
-      if (!isAtWork(service)) return refused('it does not run here, or is frozen');
+      if (!isAtWork(service)) return treeFailure('it does not run here, or is frozen');
       for (const name of [...subtrees.parts.keys()]) {
         const found = find(service, name);
         if (found === undefined) subtrees.parts.delete(name);
@@ -286,17 +283,17 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
             ? await start(service, order, places, root, problem)
             : { is: 'unclear', why: unclear };
         subtrees.inHand = [];
-        if (attempt.is === 'interrupted') return refused('a stop came first');
+        if (attempt.is === 'interrupted') return treeFailure('a stop came first');
         const critical = root.resource.independent !== 'non-critical';
         if (attempt.is === 'unclear' && critical) {
           deps.serviceFailed(service, name, attempt.why);
-          return refused(attempt.why);
+          return treeFailure(attempt.why);
         }
         if (attempt.is === 'up') tell(service, root, 'restored', '');
         else put(service, places, root, stateAfter(attempt.is, critical), attempt.why);
       }
       const down = [...subtrees.parts.values()].map(({ resource, why }) => `${resource}: ${why}`);
-      return down.length === 0 ? { ok: true } : refused(down.join('; '));
+      return down.length === 0 ? { ok: true } : treeFailure(down.join('; '));
     },
     async leave(service, order, groups, root, reason) {
       const { active } = service;
@@ -339,8 +336,4 @@ function isLeft(part: ServicePart | undefined): boolean {
 function stateAfter(attempt: 'down' | 'unclear', critical: boolean): ServicePart['state'] {
   if (attempt === 'unclear') return 'may-run';
   return critical ? 'retried' : 'stopped';
-}
-
-function refused(reason: string): TreeResult {
-  return { ok: false, reason, stopNeeded: false, dropped: false };
 }

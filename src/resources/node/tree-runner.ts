@@ -147,7 +147,6 @@ async function isDown(deps: TreeDeps, resource: ResourceConfig, work: Work): Pro
   return look.status === 'not-running' || look.notInstalled === true;
 }
 
-/** The cheapest look at one resource; changes nothing and never rejects. */
 export async function lookAt(
   deps: TreeDeps,
   service: string,
@@ -185,7 +184,7 @@ function failed(
   op: 'start' | 'stop',
   reason: string,
 ): Extract<TreeResult, { ok: false }> {
-  return { ok: false, reason: wordsOf(resource, op, reason), stopNeeded: true, dropped: false };
+  return { ok: false, reason: wordsOf(resource, op, reason), dropped: false };
 }
 
 function wordsOf(resource: ResourceConfig, op: 'start' | 'stop', reason: string): string {
@@ -193,5 +192,5 @@ function wordsOf(resource: ResourceConfig, op: 'start' | 'stop', reason: string)
 }
 
 function interrupted(): TreeResult {
-  return { ok: false, reason: 'the start was interrupted by a stop', stopNeeded: true, dropped: false };
+  return { ok: false, reason: 'the start was interrupted by a stop', dropped: false };
 }

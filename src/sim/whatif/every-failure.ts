@@ -1,10 +1,11 @@
 /** Plays every single failure of a cluster.xml, one after the other, and tries what would help against the worst of them. */
+import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { readEvents } from './event-text.ts';
 import { type Failure, failuresOf } from './failures.ts';
 import { improvementsFor } from './improvements.ts';
-import type { NodeOutcome, Simulated, Todo } from './result.ts';
+import type { NodeOutcome, Simulated } from './result.ts';
 import { type Play, simulate, startedCluster } from './simulate.ts';
 
 export interface FailureOutcome {
@@ -20,12 +21,10 @@ export interface FailureOutcome {
   /** Services that are down in the end. */
   readonly lost: readonly string[];
   readonly why: readonly string[];
-  /** Nodes that were fenced. */
   readonly fenced: readonly string[];
   /** Nodes that the others miss in the end and can't fence: nothing fails over until that is repaired. */
   readonly apart: readonly string[];
-  /** What a person has to do. */
-  readonly todo: readonly Todo[];
+  readonly todo: readonly Advice[];
   /** What was tried and helps, and what is left of the trouble then. */
   readonly helps: readonly Help[];
 }

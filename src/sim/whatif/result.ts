@@ -1,5 +1,5 @@
 /** What comes of a simulation, as data: for the command line, JSON and pages. Times in ms since the beginning of the first event's clock. */
-import type { Step } from '#src/conditions/step.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface Simulated {
@@ -13,9 +13,7 @@ export interface Simulated {
   /** In the order of the file. */
   readonly services: readonly ServiceOutcome[];
   readonly nodes: readonly NodeOutcome[];
-  /** What a person has to do, each once. */
-  readonly todo: readonly Todo[];
-  /** Time that was played. */
+  readonly todo: readonly Advice[];
   readonly length: Millis;
 }
 
@@ -55,9 +53,4 @@ export interface NodeOutcome {
   readonly standing: string;
   readonly on: boolean;
   readonly why: readonly string[];
-}
-
-export interface Todo {
-  readonly text: string;
-  readonly steps: readonly Step[];
 }

@@ -3,12 +3,13 @@
  * this process is touched. The same file, state and events give the same result.
  */
 import type { Why } from '#src/api/types/status.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { createPlayedCluster, type PlayedCluster } from './cluster.ts';
 import type { PlannedEvent } from './event.ts';
 import { happen } from './happen.ts';
-import type { NodeOutcome, ServiceOutcome, Simulated, StoryLine, Todo } from './result.ts';
+import type { NodeOutcome, ServiceOutcome, Simulated, StoryLine } from './result.ts';
 import { isNews, storyOf } from './story.ts';
 import { awaited, bringUp, speaker, type Today } from './today.ts';
 import { type StartTimes, usualTimes } from './usual-times.ts';
@@ -98,9 +99,7 @@ async function untilCalm(cluster: PlayedCluster, since: Millis): Promise<void> {
 }
 
 interface Beginning {
-  /** Time of the world. */
   readonly at: Millis;
-  /** Node of each service. */
   readonly placed: ReadonlyMap<string, number | undefined>;
   /** How often each host had lost its power. */
   readonly losses: ReadonlyMap<number, number>;
@@ -114,7 +113,7 @@ async function outcome(
   const { now } = world;
   const nameOf = (id: number | undefined): string | null => (id === undefined ? null : world.host(id).name);
   const status = speaker(cluster)?.status();
-  const todo = new Map<string, Todo>();
+  const todo = new Map<string, Advice>();
   const ask = async (name: string): Promise<readonly string[]> => {
     const found = await whyOf(cluster, name);
     for (const one of found?.next ?? []) todo.set(one.text, one);

@@ -1,7 +1,7 @@
 /** A host that needs a reset asks for it, and only a coordinator that knows what a reset is may take that up. */
 import { expect, test } from 'vitest';
+import { result } from '#src/cluster/base/result.ts';
 import { createRebootCommands, type RebootCommandsDeps } from '#src/cluster/commands/reboot-commands.ts';
-import { result } from '#src/cluster/services/directive-messages.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';

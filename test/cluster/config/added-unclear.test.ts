@@ -1,6 +1,6 @@
 /** A service that a push adds, of which no node can say whether it runs: it is settled like any other, and says why. */
 import { describe, expect, test } from 'vitest';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';

@@ -1,7 +1,7 @@
 /** A new version of cluster.xml: in force on all members or on none, and only what it touches stops or starts. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import {
   asked,
   prefers,

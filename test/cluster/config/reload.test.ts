@@ -1,6 +1,6 @@
 /** `picket reload` while a service is slow to follow: a person sees it through, systemd only hears what was decided. */
 import { expect, test } from 'vitest';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { nextVersion, res } from '#test/cluster/support/configs.ts';

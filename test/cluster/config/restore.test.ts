@@ -1,7 +1,7 @@
 /** `picket config restore`: an earlier version comes in force again, under the next number; or the file that a node lost. */
 import { expect, test } from 'vitest';
 import type { ConfigPushResult } from '#src/api/types/commands.ts';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res } from '#test/cluster/support/configs.ts';

@@ -1,7 +1,7 @@
 /** Versions are pushed while nodes die, daemons crash and cables break: never twice, and in the end all is as the last one says. */
 import { expect, test } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import type { Dice } from '#src/sim/random.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';

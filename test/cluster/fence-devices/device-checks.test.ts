@@ -1,6 +1,6 @@
 /** Fence devices are looked at from every node that may use them, and what one node finds is known on all. */
 import { describe, expect, test } from 'vitest';
-import { roundSpread, turnAt } from '#src/cluster/fence-devices/device-turns.ts';
+import { roundSpread, turnAt } from '#src/cluster/fence-devices/device-watch.ts';
 import { deviceFaults, devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import { asked, eventsOf, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 

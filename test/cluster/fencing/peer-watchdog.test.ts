@@ -1,6 +1,6 @@
 /** What a node that waits for its turn makes of the other one's timer, and what it says when that does not help. */
 import { expect, test } from 'vitest';
-import { findUnfed, type PeerWatchdogDeps } from '#src/cluster/fencing/peer-watchdog.ts';
+import { findUnfed, type PeerWatchdogDeps } from '#src/cluster/fencing/race-controller.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { handClock } from '#test/host/hand-clock.ts';

@@ -3,7 +3,7 @@ import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceConfig } from '#src/sim/cluster-config.ts';
-import { configText } from '#src/sim/daemon-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from './cluster.ts';
 

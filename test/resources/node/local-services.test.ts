@@ -98,7 +98,6 @@ describe('a start that fails', () => {
     expect(await daemon.start(WEB)).toEqual({
       ok: false,
       reason: 'start of process:broken failed: the program ended at once, exit code 1: cannot bind port 80',
-      stopNeeded: true,
       dropped: false,
     });
     expect(bed.lines('order')).toEqual(['+one']);
@@ -112,7 +111,7 @@ describe('a start that fails', () => {
     const guest = { ...program('guest'), type: 'vm', id: 'vm:guest' };
     const daemon = bed.daemon([web(bed.traced('disk'), guest)]);
     expect(await daemon.start(WEB)).toMatchObject({
-      stopNeeded: false,
+      ok: false,
       reason: 'this version of Picket has no agent for vm:guest',
     });
     expect(bed.lines('order')).toEqual([]);
@@ -122,7 +121,7 @@ describe('a start that fails', () => {
 
   it('says so when the service is not configured', async () => {
     const daemon = bed.daemon([]);
-    expect(await daemon.start('service:nope')).toMatchObject({ ok: false, stopNeeded: false });
+    expect(await daemon.start('service:nope')).toMatchObject({ ok: false });
     expect(daemon.localState('service:other')).toBe('stopped');
   });
 });
@@ -149,7 +148,7 @@ describe('a stop', () => {
     const first = daemon.start(WEB);
     const second = daemon.start('service:other');
     const stop = daemon.stop('service:other');
-    expect(await second).toMatchObject({ ok: false, dropped: true, stopNeeded: false });
+    expect(await second).toMatchObject({ ok: false, dropped: true });
     await daemon.stop(WEB);
     await first;
     expect(await stop).toEqual({ ok: true });
@@ -163,7 +162,6 @@ describe('a stop', () => {
     expect(await daemon.stop(WEB)).toEqual({
       ok: false,
       reason: 'stop of stubborn:mount failed: device is busy (tried twice)',
-      stopNeeded: true,
       dropped: false,
     });
     expect(attempts()).toBe(2);
@@ -362,7 +360,6 @@ describe.runIf(process.getuid?.() === 0)('a full disk', () => {
     fill();
     expect(await daemon.start(WEB)).toMatchObject({
       ok: false,
-      stopNeeded: false,
       reason: expect.stringMatching(/^cannot note the operation on disk: .*no space/),
     });
     expect(daemon.localState(WEB)).toBe('stopped');

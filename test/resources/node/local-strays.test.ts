@@ -79,7 +79,7 @@ describe('a start', () => {
     await until('the probe runs', () => existsSync(`${probing}.seen`));
     local.dropQueued();
     writeFileSync(proceed, '');
-    expect(await start).toMatchObject({ ok: false, dropped: true, stopNeeded: false });
+    expect(await start).toMatchObject({ ok: false, dropped: true });
     expect(local.localState(WEB)).toBe('stopped');
     expect(await local.start(WEB)).toEqual({ ok: true });
     expect(bed.lines('order')).toEqual(['+server']);

@@ -118,7 +118,7 @@ describe('__independent_subtree="1"', () => {
 
   it('that fails to start with the service fails the service', async () => {
     const daemon = bed.daemon([web(traced('ip'), fussy('app', restart))]);
-    expect(await daemon.start(WEB)).toMatchObject({ ok: false, stopNeeded: true });
+    expect(await daemon.start(WEB)).toMatchObject({ ok: false });
   });
 
   it('is not recovered while the service is frozen, and is once it is thawed', async () => {

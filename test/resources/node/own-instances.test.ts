@@ -1,7 +1,7 @@
 /** Orders for the instances of other nodes are answered without a look; all others pass, with all that they say. */
 import { expect, test } from 'vitest';
+import { withoutOthersInstances } from '#src/cluster/node-services.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
-import { withoutOthersInstances } from '#src/resources/node/own-instances.ts';
 
 test('a look for a guest that leaves passes on where it goes', async () => {
   const asked: unknown[] = [];

@@ -1,21 +1,24 @@
 /** `picket report`: one archive of what all nodes can tell about a span of time. */
 
+import { agents } from '#src/agents/registry.ts';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { requireNode } from '#src/apps/cli/given-node.ts';
+import { readHostname } from '#src/apps/cli/hostname.ts';
+import { CliError, explain } from '#src/apps/cli/run.ts';
+import { socketPath } from '#src/apps/cli/socket-path.ts';
+import { print, printError } from '#src/apps/cli/terminal.ts';
+import { gather } from '#src/apps/report/gather.ts';
 import { type HostPart, type Span, safeName } from '#src/apps/report/host-part.ts';
 import { type Missing, readme } from '#src/apps/report/readme.ts';
 import { timeline } from '#src/apps/report/timeline.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { statusText } from '#src/views/status/text.ts';
 import { stamp } from '#src/views/times.ts';
-import { requireNode } from '../given-node.ts';
-import { CliError, explain } from '../run.ts';
-import { socketPath } from '../socket-path.ts';
-import { print, printError } from '../terminal.ts';
+import { VERSION } from '#src/wire/version.ts';
 import { openWorkshop, type Workshop } from './archive.ts';
-import { gatherHere } from './part.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';
-import { readTime } from './time.ts';
 
 export interface ReportOptions {
   readonly from: string;
@@ -36,6 +39,22 @@ interface Gathered {
   readonly parts: readonly HostPart[];
   readonly missing: readonly Missing[];
 }
+
+interface PartOptions {
+  readonly config: string;
+  readonly state: string;
+  /** Name of this node; the host's name without it. */
+  readonly node?: string;
+}
+
+const plain = (text: string): string => text;
+const PLAIN = { good: plain, bad: plain, careful: plain, heading: plain, dim: plain };
+const YIELD_MS: Millis = 5_000;
+
+const MINUTE: Millis = 60_000;
+const DAY: Millis = 1440 * MINUTE;
+const UNITS: Readonly<Record<string, Millis>> = { s: 1_000, m: MINUTE, min: MINUTE, h: 60 * MINUTE, d: DAY };
+const FORMS = '"2026-11-21 02:00", "02:00", 6h (so long ago) or now';
 
 /** Exit code 0 when the archive is written, also where a node is missing in it. */
 export async function reportCommand(options: ReportOptions): Promise<number> {
@@ -181,4 +200,70 @@ async function fetchPart(
     data.push(Buffer.from(answer.data, 'base64'));
   }
   return Buffer.concat(data);
+}
+
+async function gatherHere(
+  ports: ReportPorts,
+  client: ControlClient,
+  span: Span,
+  { config, state, node }: PartOptions,
+): Promise<HostPart> {
+  const { clock, commands, files, env } = ports;
+  await yieldToOthers(ports);
+  return gather(
+    {
+      clock,
+      commands,
+      files,
+      env,
+      agents,
+      places: { config, state, etc: '/etc' },
+      node: node ?? (await readHostname(files)),
+      version: VERSION,
+      about: `Picket ${VERSION}, Node.js ${process.version}`,
+      status: async () => {
+        const document = await client.status();
+        return { document, text: statusText(document, { width: 130, palette: PLAIN }) };
+      },
+    },
+    span,
+  );
+}
+
+/** A heartbeat must never wait for a report: this process, and what it starts, run when nobody else wants to. */
+async function yieldToOthers({ commands, env }: ReportPorts): Promise<void> {
+  const pid = String(process.pid);
+  await commands.run({ file: 'renice', args: ['-n', '19', '-p', pid], env, timeout: YIELD_MS });
+  await commands.run({ file: 'ionice', args: ['-c', '3', '-p', pid], env, timeout: YIELD_MS });
+}
+
+/**
+ * Points in time as people type them for `picket report`. Throws CliError for anything else. `02:00` is the last one
+ * that was.
+ */
+export function readTime(text: string, option: string, now: Millis): Millis {
+  const given = text.trim();
+  if (given === 'now') return now;
+  const ago = /^-?(\d{1,6})\s*(s|m|min|h|d)(?:\s+ago)?$/.exec(given);
+  if (ago !== null) return now - Number(ago[1]) * (UNITS[ago[2] ?? ''] ?? 0);
+  const seconds = /^@(\d{1,12}(?:\.\d{1,3})?)$/.exec(given);
+  if (seconds !== null) return Math.round(Number(seconds[1]) * 1000);
+  const date = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(?:^|[ T])(\d\d?):(\d\d)(?::(\d\d))?)?$/.exec(given);
+  const at = date === null || given === '' ? undefined : localTime(date, now);
+  if (at === undefined) throw new CliError(`${option} ${JSON.stringify(text)} is no time: write ${FORMS}`, 2);
+  return at;
+}
+
+function localTime(found: RegExpExecArray, now: Millis): Millis | undefined {
+  const [year, month, day, hour = 0, minute = 0, second = 0] = found
+    .slice(1)
+    .map((part: string | undefined) => (part === undefined ? undefined : Number(part)));
+  if (hour > 23 || minute > 59 || second > 59) return undefined;
+  if (year === undefined || month === undefined || day === undefined) {
+    const today = new Date(now);
+    const at = today.setHours(hour, minute, second, 0);
+    return at <= now ? at : new Date(at).setDate(new Date(at).getDate() - 1);
+  }
+  const at = new Date(year, month - 1, day, hour, minute, second);
+  return at.getMonth() === month - 1 && at.getDate() === day ? at.getTime() : undefined;
 }

@@ -2,14 +2,10 @@
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Clock, Commands, Files, Random } from '#src/host/ports.ts';
+import type { Host } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 
-export interface ReportPorts {
-  readonly clock: Clock;
-  readonly commands: Commands;
-  readonly files: Files;
-  readonly random: Random;
+export interface ReportPorts extends Pick<Host, 'clock' | 'random' | 'commands' | 'files'> {
   readonly env: Readonly<Record<string, string>>;
 }
 

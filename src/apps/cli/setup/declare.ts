@@ -1,6 +1,6 @@
 /** Declares `picket init`, `picket node add|remove` and `picket service add|remove`. */
 import type { Command } from 'commander';
-import type { ControlClient } from '#src/api/client.ts';
+import type { End } from '#src/apps/cli/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
 import type { NodeOptions } from './node-command.ts';
 import type { InitOptions } from './options.ts';
@@ -45,7 +45,6 @@ export function declareInit(program: Command, done: (code: number) => void): voi
 }
 
 /** `end` runs work with a client, and keeps its exit code. */
-type End = (command: Command, work: (client: ControlClient) => Promise<number>) => Promise<void>;
 
 export function declareService(program: Command, end: End): void {
   const service = program.command('service').description('services in cluster.xml');

@@ -10,8 +10,10 @@ import type { BmcOptions } from './options.ts';
 export type TryBmc = (node: string, bmc: BmcAnswers) => Promise<TriedBmc>;
 
 export interface BmcDeps {
+  /** Undefined if the command is not interactive. */
   readonly asker: Asker | undefined;
   readonly tryBmc: TryBmc;
+  /** Reads a password from a file; `-` is standard input. */
   readonly readSecret: (path: string) => Promise<string>;
 }
 
@@ -120,7 +122,6 @@ function lackingOptions(node: string, { ip, user, password }: Partial<BmcAnswers
 
 interface Asked {
   readonly name: string;
-  /** It is this host. */
   readonly isHere: boolean;
   readonly ownerOf: (ip: string) => string | undefined;
 }

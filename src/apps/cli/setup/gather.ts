@@ -11,17 +11,12 @@ import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.t
 import { heartbeatNetworks, type SharedNetwork } from '#src/apps/setup/networks.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor } from './ask.ts';
-import { gatherBmcs, type TryBmc } from './gather-bmcs.ts';
+import { type BmcDeps, gatherBmcs } from './gather-bmcs.ts';
 import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
 import type { InitOptions } from './options.ts';
 
-export interface GatherDeps {
-  /** Undefined: nobody can be asked. */
-  readonly asker: Asker | undefined;
+export interface GatherDeps extends BmcDeps {
   readonly open: OpenShell;
-  readonly tryBmc: TryBmc;
-  /** A password from a file; `-` is standard input. */
-  readonly readSecret: (path: string) => Promise<string>;
 }
 
 const DEFAULT_NAME = 'ha-cluster';

@@ -1,6 +1,9 @@
 /** `picket init`: from bare hosts to a cluster. What stands is never changed; run again, it completes what is missing. */
 
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { pathRows } from '#src/apps/cli/fence-test-command.ts';
+import { CliError, explain } from '#src/apps/cli/run.ts';
+import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { lookAt } from '#src/apps/setup/look.ts';
 import { listed } from '#src/conditions/words.ts';
@@ -9,21 +12,19 @@ import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { columns } from '#src/views/columns.ts';
-import { pathRows } from '../fence-test-command.ts';
-import { CliError, explain } from '../run.ts';
-import { palette, print, printError, printFile, width } from '../terminal.ts';
 import { agrees } from './ask.ts';
 import { equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { type SetupHost, withShells } from './hosts.ts';
-import { nextSteps } from './next-steps.ts';
 import type { InitOptions } from './options.ts';
 import { firstPlan, has, type Plan, standingPlan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
 /** Longest wait for the nodes to meet: initdead, and the start of the daemons. */
 const MEET_WITHIN: Millis = 40_000;
+
+const MOST_GUESTS = 3;
 
 /** Exit code 0 when every host has its files and every fence device works; 1 when something is left to do. */
 export async function initCommand(
@@ -159,4 +160,38 @@ async function meet(count: number): Promise<void> {
     const status = await client.status().catch(() => undefined);
     if (status?.view?.members.length === count) return;
   }
+}
+
+/** What comes after `picket init`: the commands that fit what was found on the hosts. */
+function nextSteps(
+  { config, hosts }: Pick<Plan, 'config' | 'hosts'>,
+  running: readonly string[],
+): readonly string[] {
+  const idle = hosts.filter(({ name }) => !running.includes(name)).map(({ name }) => name);
+  const { witness } = config.quorum;
+  const kept = new Set(config.services.map(({ name }) => name));
+  const guests = new Set(hosts.flatMap(({ look }) => look?.guests ?? []).filter((name) => !kept.has(name)));
+  const [resource] = hosts.flatMap(({ look }) => look?.drbd ?? []);
+  const steps: (readonly [command: string, why: string])[] = [
+    ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
+    ...(witness === undefined
+      ? []
+      : [['picket-witness', `on ${witness.host}, with the same key: docs/witness.md`] as const]),
+    ['picket status', 'what is wrong, and what to type'],
+    ...[...guests]
+      .slice(0, MOST_GUESTS)
+      .map((name) => [`picket guest add ${name}`, 'a guest that libvirt has here'] as const),
+    ...(resource === undefined
+      ? []
+      : [
+          [
+            `picket guest add NAME --disk-drbd ${resource}`,
+            'a guest on a disk that DRBD replicates',
+          ] as const,
+        ]),
+    ['picket service add', 'keep an address, a file system, a web server or a database running'],
+    ['picket fence NODE --reboot', 'the proof that fencing works, while that node carries nothing'],
+  ];
+  const wide = Math.max(...steps.map(([command]) => command.length));
+  return ['Next:', ...steps.map(([command, why]) => `  ${command.padEnd(wide)}   ${why}`)];
 }

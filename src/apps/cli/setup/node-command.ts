@@ -4,30 +4,42 @@
  */
 
 import type { ControlClient } from '#src/api/client.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { readConfig } from '#src/apps/cli/given-file.ts';
+import { readHostname } from '#src/apps/cli/hostname.ts';
+import { CliError } from '#src/apps/cli/run.ts';
+import { print } from '#src/apps/cli/terminal.ts';
 import { isProblem, type Problem, readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE, filesBeside } from '#src/apps/setup/cluster-files.ts';
 import { passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
+import { PATH_LINE } from '#src/apps/setup/look.ts';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { listed } from '#src/conditions/words.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
+import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import { readConfig } from '../given-file.ts';
-import { readHostname } from '../hostname.ts';
-import { CliError } from '../run.ts';
-import { print } from '../terminal.ts';
+import { parseJson } from '#src/host/json.ts';
+import { HostError, type Millis, pause, type Shell } from '#src/host/ports.ts';
 import { type ChangeOptions, good, isAgreed, push, type Standing, standingConfig } from './change.ts';
 import { joinHost } from './gather.ts';
 import { gatherBmcs } from './gather-bmcs.ts';
 import { reachHost, type SetupHost, withShells } from './hosts.ts';
 import type { BmcOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
-import { type DaemonHost, membersAre, order, restartDaemons } from './rolling.ts';
 
 export type NodeOptions = BmcOptions & ChangeOptions;
+
+const RESTART_WITHIN: Millis = 120_000;
+const MEET_WITHIN: Millis = 90_000;
+
+interface DaemonHost {
+  readonly name: string;
+  readonly shell: Shell;
+}
 
 /** Exit code 0 when the host is a member, and the new file in force. */
 export async function nodeAddCommand(
@@ -193,4 +205,48 @@ async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): P
 function must<T>(found: T | Problem): T {
   if (isProblem(found)) throw new CliError(found.problem, 2);
   return found;
+}
+
+// Restarts the daemons of a cluster one after the other: what they take up only when they start, they then have.
+
+/** `say` gets a line for each. Throws CliError when a daemon does not come back into the view: the next one stays as it is. */
+async function restartDaemons(hosts: readonly DaemonHost[], say: (line: string) => void): Promise<void> {
+  for (const host of hosts) {
+    const { name, shell } = host;
+    await order(shell, name, 'systemctl restart picket');
+    await membersAre(
+      host,
+      hosts.map((one) => one.name),
+    );
+    say(`${name}: picketd has the new nodes, its services went on`);
+  }
+}
+
+/** Runs one line there; a failure is the end of the command. */
+async function order(shell: Shell, node: string, line: string): Promise<void> {
+  const failed = (why: string): CliError => new CliError(`${node}: ${line} failed: ${why}`);
+  try {
+    const { code, stdout } = await shell.run(`${PATH_LINE}${line} 2>&1`, RESTART_WITHIN);
+    if (code !== 0) throw failed(stdout.trim().split('\n').at(-1) ?? '');
+  } catch (error) {
+    if (!(error instanceof HostError)) throw error;
+    throw failed(error.message);
+  }
+}
+
+/** Waits until the daemon that has just started there is in one view with all of them. */
+async function membersAre({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
+  const clock = createClock();
+  for (const until = clock.now() + MEET_WITHIN; clock.now() < until; await pause(clock, 500)) {
+    const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
+    const members = membersIn(stdout);
+    if (names.every((one) => members.includes(one))) return;
+  }
+  throw new CliError(
+    `${name} is not back in the cluster: picket status says why. The daemons after it are as they were`,
+  );
+}
+
+function membersIn(status: string): readonly string[] {
+  return parseJson<StatusDocument | null>(status)?.view?.members ?? [];
 }

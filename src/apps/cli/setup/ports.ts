@@ -9,15 +9,10 @@ import type { Files, Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openShell } from '#src/host/shell.ts';
 import { CliError } from '../run.ts';
-import { type Asker, terminalAsker } from './ask.ts';
-import type { TryBmc } from './gather-bmcs.ts';
-import type { OpenShell } from './hosts.ts';
+import { terminalAsker } from './ask.ts';
+import type { GatherDeps } from './gather.ts';
 
-export interface SetupPorts {
-  readonly asker: Asker | undefined;
-  readonly open: OpenShell;
-  readonly tryBmc: TryBmc;
-  readonly readSecret: (path: string) => Promise<string>;
+export interface SetupPorts extends GatherDeps {
   readonly random: Random;
 }
 

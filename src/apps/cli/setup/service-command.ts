@@ -2,29 +2,46 @@
 
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import { problemsHere } from '#src/apps/cli/check-host.ts';
+import { guestAddCommand } from '#src/apps/cli/guest-commands.ts';
+import { readHostname } from '#src/apps/cli/hostname.ts';
+import { CliError } from '#src/apps/cli/run.ts';
+import { print } from '#src/apps/cli/terminal.ts';
 import { PATH_LINE } from '#src/apps/setup/look.ts';
 import { offersOf } from '#src/apps/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
 import { legacy } from '#src/conditions/legacy.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import { addToRm } from '#src/config/add-guest.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { loadConfig } from '#src/config/load.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblem } from '#src/config/report.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Shell } from '#src/host/ports.ts';
-import { problemsHere } from '../check-host.ts';
-import { guestAddCommand } from '../guest-commands.ts';
-import { readHostname } from '../hostname.ts';
-import { CliError } from '../run.ts';
-import { print } from '../terminal.ts';
+import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { askFor } from './ask.ts';
 import { good, isAgreed, putInForce, type Standing, standingConfig } from './change.ts';
-import { withShells } from './hosts.ts';
+import { type OpenShell, withShells } from './hosts.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
-import { surveyUnit, takeOver, type UnitSurvey } from './units.ts';
 
 const PING_WITHIN = 10_000;
+
+interface UnitThere {
+  readonly node: string;
+  readonly shell: Shell;
+  /** Units that systemd starts at boot, or that run. */
+  readonly busy: readonly string[];
+}
+
+interface UnitSurvey {
+  readonly there: readonly UnitThere[];
+  readonly unknown: readonly (readonly [node: string, why: string])[];
+}
+
+const WITHIN: Millis = 30_000;
+const STOP_WITHIN: Millis = 120_000;
 
 /** Exit code 0 when the service is in cluster.xml, in force on all nodes. */
 export function serviceAddCommand(
@@ -139,4 +156,48 @@ async function tellWhatLacks(
         throw new CliError(`${name} can't run so on ${node}: ${oneLine(formatProblem(problem))}`);
       say(`${node}: ${oneLine(formatProblem(problem))}`);
     }
+}
+
+/** What systemd starts the unit with, besides itself: Debian's postgresql.service starts all its clusters. */
+function unitsOf(unit: string): readonly string[] {
+  return /^postgresql@/.test(unit) ? ['postgresql.service', `${unit}.service`] : [`${unit}.service`];
+}
+
+// Takes a unit out of systemd's hands on all nodes, so that Picket alone starts it.
+
+async function surveyUnit(
+  unit: string,
+  { nodes }: Pick<ClusterConfig, 'nodes'>,
+  hostname: string,
+  open: OpenShell,
+): Promise<UnitSurvey> {
+  const there: UnitThere[] = [];
+  const unknown: (readonly [string, string])[] = [];
+  const names = unitsOf(unit);
+  const properties = '--property=Id,ActiveState,UnitFileState';
+  const lines = names.map(
+    (name) => `${commandLine({ command: ['systemctl', 'show', properties, '--', name] })}; echo`,
+  );
+  for (const { name: node, addresses } of nodes) {
+    const shell = open(isSameHost(node, hostname) ? undefined : addresses[0]?.ip);
+    try {
+      const { stdout } = await shell.run(`${PATH_LINE}${lines.join('\n')}`, WITHIN);
+      const told = stdout.trim().split(/\n\n+/);
+      const busy = names.filter((_, index) =>
+        /^(?:ActiveState=(?:active|activating|reloading)|UnitFileState=enabled)$/m.test(told[index] ?? ''),
+      );
+      there.push({ node, shell, busy });
+    } catch (error) {
+      if (!(error instanceof HostError)) throw error;
+      unknown.push([node, error.message]);
+    }
+  }
+  return { there, unknown };
+}
+
+/** Stops the units there, and keeps systemd from starting them. Resolves with the reason when that failed. */
+async function takeOver({ node, shell, busy }: UnitThere): Promise<string | undefined> {
+  const line = `${PATH_LINE}${commandLine({ command: ['systemctl', 'disable', '--now', ...busy] })} 2>&1`;
+  const { code, stdout } = await shell.run(line, STOP_WITHIN);
+  return code === 0 ? undefined : `${node}: ${stdout.trim().split('\n').at(-1) ?? ''}`;
 }

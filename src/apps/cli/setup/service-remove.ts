@@ -1,12 +1,14 @@
 /** `picket service remove`: takes a service out of cluster.xml, and says before what happens to what runs. */
 
 import type { ControlClient } from '#src/api/client.ts';
-import { removeService } from '#src/apps/setup/remove-service.ts';
+import { diffLines } from '#src/apps/cli/config-diff-text.ts';
+import { CliError } from '#src/apps/cli/run.ts';
+import { print } from '#src/apps/cli/terminal.ts';
+import type { Problem } from '#src/apps/setup/answers.ts';
+import { nameOf } from '#src/apps/setup/edit-nodes.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { noSuchService } from '#src/config/no-service.ts';
-import { diffLines } from '../config-diff-text.ts';
-import { CliError } from '../run.ts';
-import { print } from '../terminal.ts';
+import { type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { type ChangeOptions, good, isAgreed, putInForce, standingConfig } from './change.ts';
 import { withShells } from './hosts.ts';
 import { createSetupPorts } from './ports.ts';
@@ -34,4 +36,16 @@ export async function serviceRemoveCommand(
       ? putInForce(standing, edited, `${id} was removed`, options, ports)
       : 0,
   );
+}
+
+/** Takes a service or guest out of a cluster.xml. `id`: `service:web` or `vm:web0`. */
+export function removeService(text: string, id: string): EditedText | Problem {
+  const [type = '', ...rest] = id.split(':');
+  const name = rest.join(':');
+  return editCluster(text, (body, places) => {
+    const found = places.find(
+      (place) => place.name === type && place.path.at(-2) === 'rm' && nameOf(body, place) === name,
+    );
+    return found === undefined ? { problem: `it has no ${id} of its own` } : [removal(body, found)];
+  });
 }

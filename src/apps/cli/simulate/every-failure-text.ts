@@ -1,10 +1,10 @@
 /** The table of `picket simulate --all`. Pure. */
 
+import type { Advice } from '#src/conditions/advise.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { firstOf } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
-import type { Todo } from '#src/sim/whatif/result.ts';
 import { type Cell, columns, type Look, type Palette } from '#src/views/columns.ts';
 
 export interface AllPlayed {
@@ -71,7 +71,7 @@ function remedyText({ todo, helps, lost, apart, why }: FailureOutcome): string {
 }
 
 /** Commands on which only a person can decide, after a look at the host. */
-function decisions({ steps }: Todo): readonly string[] {
+function decisions({ steps }: Advice): readonly string[] {
   const kinds = ['node-is-off', 'service-is-stopped'];
   return steps.filter(({ condition }) => kinds.includes(condition?.kind ?? '')).map(commandLine);
 }

@@ -15,19 +15,20 @@ import {
   type AgentQuestion,
   type Answer,
   CALLED_OFF,
+  type Failed,
   failed,
+  runTool,
 } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
-import type { IpmiOrder } from './ipmitool-call.ts';
+import { type IpmiOrder, ipmitoolCall } from './ipmitool-call.ts';
 import { ATTENTIVE, firstAnswers, type Listening, PATIENT, quick, UNHURRIED } from './listening.ts';
 import { suitesFor } from './memory.ts';
-import { noSession, noSuite, silence, stalled } from './messages.ts';
+import { noSession, noSuite, refusal, silence, stalled } from './messages.ts';
 import { IPMI_METADATA } from './metadata.ts';
-import { runIpmitool } from './run-ipmitool.ts';
 import { runLan } from './run-lan.ts';
-import type { Session } from './session.ts';
-import { fitsEnvironment, readSettings } from './settings.ts';
+import { openedBefore, readSession, type Session } from './session.ts';
+import { fitsEnvironment, type IpmiSettings, readSettings } from './settings.ts';
 
 const ASKED_AGAIN_WITHIN: Millis = 60_000;
 const ORDERS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> = {
@@ -41,6 +42,8 @@ const ORDERS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> =
 interface Task extends Call {
   readonly order: IpmiOrder;
 }
+
+const NO_SHELL = /shell is disabled/i;
 
 /** Answers what needs no BMC. */
 export function askIpmi({ attributes }: FenceDevice, question: AgentQuestion): Answer {
@@ -177,4 +180,50 @@ async function patiently(call: Task, suite: string, asked: Millis): Promise<Answ
 function meaning(session: Exclude<Session, { kind: 'hindered' }>): Answer {
   if (session.kind === 'power') return { kind: 'power', on: session.on };
   return { kind: 'ok', text: '', readOff: session.on === false };
+}
+
+/** Runs ipmitool once for fence_ipmi, within what is left of the device's timeout. */
+async function runIpmitool(call: Call, suite: string, listening: Listening, order: IpmiOrder): Promise<Run> {
+  const { ports, settings, learned, left, cancel } = call;
+  const given = await call.password();
+  if (given.kind === 'failed') return given;
+  const password = given.text;
+  const { args, env, input } = ipmitoolCall(settings, password, suite, listening, order, !learned.noShell);
+  const timeout = left();
+  const command = { file: settings.program, args, env, timeout, ...(input !== undefined && { input }) };
+  const outcome = await runTool(ports, command, cancel);
+  if (outcome.kind !== 'exited') return notEnded(outcome, settings, timeout);
+  if (input !== undefined && NO_SHELL.test(outcome.stderr)) {
+    learned.noShell = true;
+    return runIpmitool(call, suite, listening, order);
+  }
+  const secrets = { ...call.device.attributes, password, kg_secret: settings.kg ?? '' };
+  return {
+    kind: 'ran',
+    session: readSession(outcome, order),
+    refusal: refusal(outcome.stderr, settings, secrets),
+  };
+}
+
+function notEnded(
+  outcome: Exclude<CommandOutcome, { kind: 'exited' }>,
+  settings: IpmiSettings,
+  timeout: Millis,
+): Failed {
+  switch (outcome.kind) {
+    case 'not-started':
+      return failed(
+        'missing',
+        `${settings.program} can't be run: ${outcome.reason} (is the package ipmitool installed?)`,
+      );
+    case 'timed-out':
+      return failed(
+        'timeout',
+        openedBefore(outcome.stderr) ? stalled(settings, timeout) : silence(settings, timeout),
+      );
+    case 'cancelled':
+      return CALLED_OFF;
+    case 'signalled':
+      return failed('signal', `${settings.program} was killed by ${outcome.signal}`);
+  }
 }

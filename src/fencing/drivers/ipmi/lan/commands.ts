@@ -1,17 +1,15 @@
 /** The IPMI commands that Picket gives, and what their responses mean (IPMI 2.0, chapters 22, 27 and 28). Pure. */
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Request, type Response, uint32 } from './message.ts';
 
 const CHASSIS = 0x00;
 export const APP = 0x06;
 
-/** Levels of privilege by their names; the position is the level. */
 export const LEVELS: readonly string[] = ['', 'CALLBACK', 'USER', 'OPERATOR', 'ADMINISTRATOR', 'OEM'];
 /** Level at which a session begins. */
 export const USER_LEVEL = 2;
-/** Channel number for "the one on which this request comes". */
 export const THIS_CHANNEL = 0x0e;
-/** Completion code of a command that needs a higher privilege. */
 export const INSUFFICIENT_PRIVILEGE = 0xd4;
 
 export const GET_CHASSIS_STATUS: Request = { netFn: CHASSIS, command: 0x01, data: [] };
@@ -36,15 +34,12 @@ export function readPowerState({ code, data }: Response): boolean | undefined {
   return code === 0 && data.length >= 3 ? (data.readUInt8(0) & 1) === 1 : undefined;
 }
 
-export interface WatchdogTimer {
+export interface WatchdogTimer extends BmcTimer {
   readonly running: boolean;
   /** Who set it: 1 and 2 the firmware, 3 the boot loader, 4 the operating system, 5 the vendor. */
   readonly use: number;
   /** What follows when it runs out: 0 nothing, 1 reset, 2 power off, 3 power cycle. */
   readonly action: number;
-  readonly initialMs: Millis;
-  /** In steps of 100 ms at best; some BMCs count whole seconds. */
-  readonly remainingMs: Millis;
 }
 
 const COUNT: Millis = 100;

@@ -1,6 +1,6 @@
 /** Logs in to a BMC: from a new socket to a session with the privilege that cluster.xml asks for. */
 
-import { type Clock, type Datagrams, HostError, type Random } from '#src/host/ports.ts';
+import { type Host, HostError } from '#src/host/ports.ts';
 import type { IpmiSettings } from '../settings.ts';
 import { APP, LEVELS, setSessionPrivilege, THIS_CHANNEL, USER_LEVEL } from './commands.ts';
 import { type Link, openLink, type Wait } from './link.ts';
@@ -11,11 +11,7 @@ import { decodeResponse, encodeRequest, hex, type Request, type Response } from 
 import { AUTH_TYPES, SESSIONLESS } from './rmcp.ts';
 import { CIPHER_SUITES } from './rmcp-plus.ts';
 
-export interface LanPorts {
-  readonly datagrams: Datagrams;
-  readonly clock: Clock;
-  readonly random: Random;
-}
+export type LanPorts = Pick<Host, 'clock' | 'random' | 'datagrams'>;
 
 export interface Credentials {
   readonly settings: IpmiSettings;

@@ -1,0 +1,15 @@
+/** Helpers for JSON text and for values that are stored or sent as JSON. */
+
+/** Returns undefined if the text is not JSON, or if `read` throws. */
+export function parseJson<T = unknown>(text: string, read = (value: unknown) => value as T): T | undefined {
+  try {
+    return read(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
+/** The order of keys matters. */
+export function sameJson<T>(a: T, b: T): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
+}
