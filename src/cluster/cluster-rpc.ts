@@ -123,10 +123,11 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       )
         return { kind: 'unknown', reason: `node ${node} runs a release that cannot pause guests` };
       await deps.membership().stallCheck.confirmed();
-      const { activeView, version } = deps.membership().agreement;
+      const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view is over' };
       const going = target === undefined ? {} : { target };
-      const order = { type: 'perform', epoch: view.epoch, version, service, operation, ...going } as const;
+      // A released member refuses an order that names a version which it is still storing.
+      const order = { type: 'perform', epoch: view.epoch, version: 0, service, operation, ...going } as const;
       const reply = sameMember(member, self)
         ? await deps.orderExecutor().perform(self, order)
         : await ask(member, order, LONGEST_ORDER_MS);

@@ -72,13 +72,13 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     return { type: 'refused', reason, promised: deps.agreement().highestEpoch };
   }
 
-  function objection(from: Member, epoch: Epoch, version: number): string | undefined {
-    const agreement = deps.agreement();
+  /**
+   * The order's ledger version is ignored. An order is sent only after all members have stored its decision, which
+   * `unfounded` verifies, so a change that this node still lacks is about something else.
+   */
+  function objection(from: Member, epoch: Epoch): string | undefined {
     if (deps.restarting()) return 'the daemon restarts';
-    if (!agreement.obeys(from, epoch)) return 'not the coordinator of the active view';
-    if (agreement.version < version)
-      return `the ledger here is at version ${agreement.version}, the order at ${version}`;
-    return undefined;
+    return deps.agreement().obeys(from, epoch) ? undefined : 'not the coordinator of the active view';
   }
 
   async function carryOut({ service, operation, epoch, target }: PerformRequest): Promise<Reply> {
@@ -222,11 +222,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     },
     async perform(from, order) {
       await deps.confirmed();
-      // Pausing a second copy must not wait for the disk. A refusal would make the coordinator pause the owner's copy.
-      const wrong = objection(from, order.epoch, order.operation === 'pause' ? 0 : order.version);
+      const wrong = objection(from, order.epoch) ?? unfounded(order);
       if (wrong !== undefined) return refuse(wrong, order.operation === 'start');
-      const groundless = unfounded(order);
-      if (groundless !== undefined) return refuse(groundless, order.operation === 'start');
       const { operation } = order;
       const starts = operation === 'start' || operation === 'start-changed' || operation === 'prepare';
       // A new configuration may have come in force after the order had left.
