@@ -49,6 +49,7 @@ export interface DrbdConnection {
   readonly name: string;
   /** DRBD's own number for the peer, which has nothing to do with cluster.xml; undefined when it was not told. */
   readonly peerId: number | undefined;
+  /** `Connected` only after the handshake of every volume has completed. */
   readonly state: string;
   readonly peerRole: string;
   readonly peerDisks: readonly string[];

@@ -42,6 +42,8 @@ export interface Device extends DeviceUse {
   readonly name: string;
   readonly sides: readonly [Side, Side];
   connected: boolean;
+  /** Both sides report Connected, but have not compared their copies yet. */
+  handshaking: boolean;
   /** One of its hosts has booted: that connection is over, though the other has not noticed yet. */
   broken: boolean;
   /** Counts connections: what a handler says is about the one that was lost. */
@@ -64,6 +66,7 @@ export function newDevice(name: string, use: DeviceUse): Device {
     ...use,
     sides: [newSide(), newSide()],
     connected: false,
+    handshaking: false,
     broken: false,
     resync: undefined,
     noticesAt: undefined,

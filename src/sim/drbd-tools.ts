@@ -150,6 +150,8 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   const suspended = mine.frozen ? ' suspended:fencing' : '';
   const head = `${device.name} role:${mine.role}${suspended}\n  disk:${mine.disk}\n`;
   if (mine.standAlone) return [head];
+  if (device.handshaking)
+    return [`${head}  peer role:Unknown\n${mine.peerOutdated ? '    peer-disk:Outdated\n' : ''}`];
   if (!device.connected) return [`${head}  peer connection:Connecting\n`];
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
   const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;

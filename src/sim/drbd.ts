@@ -22,6 +22,8 @@ import type { Dice } from './random.ts';
 export interface DrbdParts {
   readonly timeline: Timeline;
   readonly dice: Dice;
+  /** How long the handshake of a new connection is visible. */
+  readonly handshakeMs: Millis;
   readonly hosts: () => readonly SimHost[];
   /** Whether the hosts reach each other over DRBD's link. */
   readonly reaches: () => boolean;
@@ -261,6 +263,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       const isGivenUp = !device.connected && device.sides.some(({ standAlone }) => standAlone);
       if (isGivenUp || reaches === device.connected) {
         device.noticesAt = undefined;
+        if (device.handshaking) changed();
+        device.handshaking = false;
         if (device.connected) sync(device);
         continue;
       }
@@ -268,9 +272,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       const until = reaches ? CONNECT : writes ? LOSS : QUIET_LOSS;
       device.noticesAt ??= timeline.now + dice.between(...until);
       if (timeline.now < device.noticesAt) continue;
-      device.noticesAt = undefined;
-      if (reaches) meet(device);
-      else lose(device);
+      device.handshaking = reaches && !device.handshaking && parts.handshakeMs > 0;
+      device.noticesAt = device.handshaking ? timeline.now + parts.handshakeMs : undefined;
+      if (!reaches) lose(device);
+      else if (!device.handshaking) meet(device);
       changed();
     }
     timeline.after(TICK_MS, tick);

@@ -169,6 +169,8 @@ export function createWorldFrom(
     {
       timeline,
       dice: createDice(seed ^ DRBD_SALT),
+      // A daemon rarely sees the real handshake, so both cases are simulated.
+      handshakeMs: seed % 4 === 0 ? 300 : 0,
       hosts: () => hosts,
       report: invariants.report,
       reaches: () =>

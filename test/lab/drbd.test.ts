@@ -205,8 +205,8 @@ test('a host that dies is replaced after the handler; one that boots alone does 
 test('a split brain is found, and settled by an administrator only', async () => {
   drbd.diverge(name);
   for (const node of lab.nodes) await lab.exec(node, ['drbdadm', 'connect', name]);
-  expect(lab.nodes.map((node) => drbd.side(node, name).link)).toEqual(['StandAlone', 'StandAlone']);
-  expect(lastCall()?.handler).toBe('split-brain');
+  for (const node of lab.nodes) await drbd.when(node, name, 'refused', ({ link }) => link === 'StandAlone');
+  await until('the split-brain handler', () => lastCall()?.handler === 'split-brain' || undefined);
   await says('n2', 'drbdsetup status', 0, `${name} role:Secondary\n  disk:UpToDate\n\n`);
   await says('n2', 'drbdadm connect --discard-my-data', 0);
   await says('n1', 'drbdadm connect', 0);

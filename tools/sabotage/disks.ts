@@ -24,6 +24,21 @@ export const DISKS: readonly Sabotage[] = [
     scenario: 'discarded-copy-returns',
   },
   {
+    name: 'handshake-is-a-connection',
+    what: "A DRBD handshake that ends in a split brain is treated as a connection, which erases the operator's choice.",
+    rules: ['S6', 'L1'],
+    patches: [
+      {
+        file: 'agents/drbd/condition.ts',
+        find: "(peerRole === 'Unknown' || agreed.length < volumes)",
+        replace: 'agreed.length > volumes',
+      },
+    ],
+    seeds: 40,
+    nodes: 2,
+    scenario: 'drbd-handshake-ends-in-a-split-brain',
+  },
+  {
     name: 'copy-is-trusted-after-boot',
     what: 'A node that boots alone uses a copy that DRBD calls UpToDate, without having seen the record of its peer.',
     rules: ['S6'],

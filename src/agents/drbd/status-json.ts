@@ -8,6 +8,7 @@
  * versions and are not looked at.
  */
 import type { DrbdConnection, DrbdResource, DrbdResync } from '#src/host/ports.ts';
+import { connectionState } from './condition.ts';
 
 const REASONS = ['fencing', 'no-data', 'quorum', 'user'] as const;
 
@@ -28,24 +29,28 @@ function resource(value: unknown): DrbdResource {
   const named = REASONS.filter((reason) => fields[`suspended-${reason}`] === true);
   // Older tools say here that it is suspended and not why; their text form says why.
   if (named.length === 0 && fields['suspended'] === true) throw new TypeError('suspended, without a reason');
+  const disks = list(fields, 'devices').map((device) => text(device, 'disk-state'));
   return {
     name: text(fields, 'name'),
     role: text(fields, 'role'),
     suspended: named,
-    disks: list(fields, 'devices').map((device) => text(device, 'disk-state')),
-    connections: list(fields, 'connections').map(connection),
+    disks,
+    connections: list(fields, 'connections').map((one) => connection(one, disks.length)),
   };
 }
 
-function connection(fields: Fields): DrbdConnection {
+function connection(fields: Fields, volumes: number): DrbdConnection {
   const id = fields['peer-node-id'];
-  const resyncs = list(fields, 'peer_devices').flatMap(resync);
+  const devices = list(fields, 'peer_devices');
+  const resyncs = devices.flatMap(resync);
+  const peerRole = text(fields, 'peer-role');
+  const replication = devices.map((device) => String(device['replication-state']));
   return {
     name: text(fields, 'name'),
     peerId: Number.isSafeInteger(id) ? Number(id) : undefined,
-    state: text(fields, 'connection-state'),
-    peerRole: text(fields, 'peer-role'),
-    peerDisks: list(fields, 'peer_devices').map((device) => text(device, 'peer-disk-state')),
+    state: connectionState({ state: text(fields, 'connection-state'), peerRole }, replication, volumes),
+    peerRole,
+    peerDisks: devices.map((device) => text(device, 'peer-disk-state')),
     ...(resyncs.length > 0 && { resyncs }),
   };
 }

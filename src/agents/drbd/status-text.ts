@@ -14,10 +14,12 @@
  * DRBD 8.4 has given up (StandAlone) is not told at all.
  */
 import type { DrbdConnection, DrbdResource, DrbdResync } from '#src/host/ports.ts';
+import { connectionState } from './condition.ts';
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 type ConnectionDraft = Draft<Omit<DrbdConnection, 'peerDisks' | 'resyncs'>> & {
   readonly peerDisks: string[];
+  readonly replication: string[];
   resyncs?: DrbdResync[];
 };
 type ResourceDraft = Draft<Omit<DrbdResource, 'disks' | 'connections'>> & {
@@ -26,6 +28,8 @@ type ResourceDraft = Draft<Omit<DrbdResource, 'disks' | 'connections'>> & {
 };
 
 const IN_STEP = 'Established';
+/** `replication:Off` is never printed. Such a volume is omitted, or shows a disk state that outlasts a connection. */
+const REMEMBERED: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent', 'DUnknown']);
 
 /**
  * `# No currently configured DRBD found.`, and nothing else, is no resource. Undefined for text of another form, also
@@ -50,13 +54,20 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
     else if (!first.includes(':')) resource.connections.push(connection(first, fields));
     const peerDisk = fields.get('peer-disk');
     const peer = resource.connections.at(-1);
-    if (peer === undefined) continue;
-    if (peerDisk !== undefined) peer.peerDisks.push(peerDisk);
-    const state = fields.get('replication') ?? IN_STEP;
+    if (peer === undefined || peerDisk === undefined) continue;
+    const state = fields.get('replication') ?? (REMEMBERED.has(peerDisk) ? 'Off' : IN_STEP);
+    peer.peerDisks.push(peerDisk);
+    peer.replication.push(state);
     if (state !== IN_STEP && state !== 'Off')
       peer.resyncs = [...(peer.resyncs ?? []), { state, done: percent(fields.get('done')) }];
   }
-  return resources;
+  return resources.map((resource) => ({
+    ...resource,
+    connections: resource.connections.map(({ replication, ...peer }) => ({
+      ...peer,
+      state: connectionState(peer, replication, resource.disks.length),
+    })),
+  }));
 }
 
 function unbroken(text: string): readonly string[] {
@@ -77,14 +88,12 @@ function depth(line: string): number {
 
 function connection(name: string, fields: ReadonlyMap<string, string>): ConnectionDraft {
   const id = fields.get('node-id');
-  const state = fields.get('connection') ?? 'Connected';
-  const peerRole = fields.get('role') ?? 'Unknown';
   return {
     name,
     peerId: /^\d+$/.test(id ?? '') ? Number(id) : undefined,
-    // DRBD reports Connected during the handshake, which can still end in a split brain. The role is known only after it.
-    state: state === 'Connected' && peerRole === 'Unknown' ? 'Connecting' : state,
-    peerRole,
+    state: fields.get('connection') ?? 'Connected',
+    peerRole: fields.get('role') ?? 'Unknown',
+    replication: [],
     peerDisks: [],
   };
 }

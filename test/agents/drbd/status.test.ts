@@ -1,6 +1,5 @@
 /** Both forms of `drbdsetup status`, from recorded output. */
 import { describe, expect, test } from 'vitest';
-import { replicaState } from '#src/agents/drbd/condition.ts';
 import { parseStatusJson } from '#src/agents/drbd/status-json.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
@@ -8,13 +7,6 @@ import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
 const peer = { name: 'peer', peerId: undefined, state: 'Connected', peerRole: 'Secondary' };
 
 describe('for people', () => {
-  test('a handshake, which can still end in a split brain, is not a connection', () => {
-    const text = 'r0 role:Primary\n  disk:UpToDate\n  peer role:Unknown\n    peer-disk:Outdated\n\n';
-    expect(parseStatusText(text)?.map(replicaState)).toMatchObject([
-      { connected: false, synchronized: false },
-    ]);
-  });
-
   test('DRBD 8.4', () => {
     const r0 = { name: 'r0', role: 'Primary', suspended: [], disks: ['UpToDate'] };
     expect(parseStatusText(TEXT_84.synced)).toEqual([

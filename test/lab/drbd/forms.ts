@@ -24,13 +24,12 @@ export function statusText(all: readonly Shown[]): string {
     const { role, disk, link, peerRole, peerDisk, resync } = side;
     const frozen = suspension(side);
     const done = resync === undefined ? '' : ` done:${resync.done.toFixed(2)}`;
+    const volume = `    replication:${resync?.state ?? 'Established'} peer-disk:${peerDisk}${done}`;
+    const remembered = peerDisk === 'DUnknown' ? [] : [`    peer-disk:${peerDisk}`];
     const peer = {
       StandAlone: [],
       Connecting: ['  peer connection:Connecting'],
-      Connected: [
-        `  peer role:${peerRole}`,
-        `    replication:${resync?.state ?? 'Established'} peer-disk:${peerDisk}${done}`,
-      ],
+      Connected: [`  peer role:${peerRole}`, ...(peerRole === 'Unknown' ? remembered : [volume])],
     };
     return [
       `${name} role:${role}${frozen === 'no' ? '' : ` suspended:${frozen}`}`,
@@ -47,7 +46,7 @@ export function eventObjects(all: readonly Shown[]): ReadonlyMap<string, Readonl
   const objects = all.flatMap(({ name, minor, side }): readonly [string, Record<string, string>][] => {
     const { role, disk, link, peerRole, peerDisk, resync } = side;
     const peer = `name:${name} peer-node-id:0 conn-name:peer`;
-    const replication = resync?.state ?? (link === 'Connected' ? 'Established' : 'Off');
+    const replication = resync?.state ?? (peerRole === 'Unknown' ? 'Off' : 'Established');
     return [
       [`resource name:${name}`, { role, suspended: suspension(side) }],
       ...(link === 'StandAlone'
@@ -125,7 +124,8 @@ ${hosts
 }
 
 /** States of a connection as `drbdadm cstate` calls them. */
-export function connectionState({ up, link, resync }: Side): string {
+export function connectionState({ up, link, peerRole, resync }: Side): string {
   if (!up) return 'Unconfigured';
+  if (link === 'Connected' && peerRole === 'Unknown') return 'WFReportParams';
   return resync?.state ?? (link === 'Connecting' ? 'WFConnection' : link);
 }

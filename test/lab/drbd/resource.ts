@@ -24,6 +24,8 @@ export type Refusal = keyof typeof REFUSALS;
 /** DRBD's `ping-timeout`: how long a peer may take to answer when somebody wants to be Primary. */
 const PING_TIMEOUT_MS = 500;
 const MOST_TRIES = 4;
+/** The real handshake takes milliseconds. This one is long enough for a daemon to read its state. */
+const HANDSHAKE_MS = 500;
 
 /** What a resource needs of the hosts that it is on. */
 export interface Surroundings {
@@ -118,6 +120,8 @@ export function createResource(
   const first = ++generations;
   const sides = nodes.map((node): Draft => fresh(node, first)) as [Draft, Draft];
   let resync: { readonly source: Draft; readonly begun: number; readonly timer: NodeJS.Timeout } | undefined;
+  /** Set while a handshake that will find a split brain is in progress. */
+  let handshake: NodeJS.Timeout | undefined;
   const draft = (node: string): Draft => (sides[0].node === node ? sides[0] : sides[1]);
   const peerOf = (side: Draft): Draft => (sides[0] === side ? sides[1] : sides[0]);
   const peerDisk = (side: Draft): Disk =>
@@ -198,13 +202,22 @@ export function createResource(
     void settle();
   }
 
-  function meet(): void {
+  function meet(hasCompared = false): void {
     const [a, b] = sides;
     if (!surroundings.reachable() || !a.up || !b.up) return;
     // The new connection tells a side that the old one is dead.
     for (const side of sides) if (peerOf(side).link === 'Connecting') lose(side);
     if (a.link !== 'Connecting' || b.link !== 'Connecting') return;
     const source = newer(a, b);
+    if (source === 'split-brain' && !hasCompared) {
+      handshake ??= setTimeout(() => {
+        handshake = undefined;
+        meet(true);
+        surroundings.changed();
+      }, HANDSHAKE_MS);
+      surroundings.changed();
+      return;
+    }
     if (source === 'split-brain' || a.allowTwoPrimaries !== b.allowTwoPrimaries) {
       for (const side of sides) {
         if (source === 'split-brain') void surroundings.callHandler(side.node, 'split-brain');
@@ -365,7 +378,8 @@ export function createResource(
         up,
         role,
         disk,
-        link,
+        // DRBD reports Connected during the handshake, with the peer's role Unknown and its disk as remembered.
+        link: link === 'Connecting' && handshake !== undefined ? 'Connected' : link,
         suspended: new Set(suspended),
         allowTwoPrimaries,
         peerRole: peerRole(side),
@@ -434,7 +448,7 @@ export function createResource(
       void settle();
     },
     lose: (node) => lose(draft(node)),
-    meet,
+    meet: () => meet(),
     failDisk(node) {
       const side = draft(node);
       side.disk = 'Diskless';
@@ -452,7 +466,10 @@ export function createResource(
       }
       void settle();
     },
-    end: () => clearTimeout(resync?.timer),
+    end() {
+      clearTimeout(resync?.timer);
+      clearTimeout(handshake);
+    },
   };
 }
 
