@@ -49,6 +49,8 @@ export interface ServiceEntry {
   readonly unsteady?: Unsteady | undefined;
   /** Resources that are down on their own while the service runs, as its owner says; absent when everything runs. */
   readonly partial?: readonly ServicePart[] | undefined;
+  /** Nodes whose copy Picket has paused in the `error` that began at `since`. Read it with `pausedOn`. */
+  readonly paused?: { readonly since: Millis; readonly nodes: readonly number[] } | undefined;
   /** Why the service was started on `choice.node`; only about the owner. Absent from older versions. */
   readonly choice?: Choice | undefined;
   /** Why the service was stopped on its last node; only while it has none. `why` speaks of the stop itself by then. */

@@ -1,7 +1,8 @@
 /** Pauses and resumes a guest at the coordinator's request. */
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import type { GuestAction, Operation, OperationResult } from '../agent.ts';
-import { openGuest } from './guest.ts';
+import { kindOf } from './domain-state.ts';
+import { openGuest, type Sight } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { failed } from './results.ts';
 
@@ -12,10 +13,17 @@ export async function controlGuest(operation: Operation, action: GuestAction): P
     if (action === 'pause') {
       const isIdle =
         answer.kind === 'done' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
-      return isIdle ? { ok: true } : failed(answer.words);
+      // A suspend that timed out may have taken effect, and a reported failure gets the other copy paused too.
+      return isIdle || isPaused(await guest.look()) ? { ok: true } : failed(answer.words);
     }
     if (answer.kind !== 'done') return failed(answer.words);
   }
   await removeHandoverNote(operation);
   return { ok: true };
+}
+
+/** libvirt ends the other kinds of pause automatically. */
+function isPaused(sight: Sight): boolean {
+  if (sight.kind !== 'known' || sight.domain.state !== 'paused') return false;
+  return ['suspended', 'held'].includes(kindOf(sight.domain));
 }

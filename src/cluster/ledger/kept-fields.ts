@@ -25,6 +25,7 @@ const SERVICE: Fields<ServiceEntry> = {
   notTo: true,
   unsteady: true,
   partial: true,
+  paused: true,
   choice: true,
   stoppedFor: true,
   frozenBy: true,

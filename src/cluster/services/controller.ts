@@ -23,11 +23,11 @@ import { type Migratable, onlyResource } from '#src/resources/migratable.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
-import { isSettledWithout, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
+import { isSettledWithout, mayRunOn, newEntry, pausedOn } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleaning } from './clean-up.ts';
-import { pauseDuplicates } from './duplicates.ts';
+import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
 import { type Perform, withRetries } from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
@@ -106,8 +106,6 @@ export interface ServiceController
 }
 
 const REVIEW_AFTER_MS = 20;
-/** Two copies may be writing to the same disks, so an order about them is retried only briefly. */
-const DUPLICATE_ATTEMPTS = 3;
 
 export function createServiceController(deps: ServiceControllerDeps): ServiceController {
   const { clock } = deps;
@@ -115,7 +113,6 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   const stored = new Map<string, Promise<boolean>>();
   const forgotten = new Set<string>();
   const halting = new Set<string>();
-  const reportedPauses = new Set<string>();
   let stopped = false;
   let timer: Cancel = () => {};
   let review: Cancel | undefined;
@@ -199,11 +196,12 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   function haltSecondCopies(id: string, { state, owner }: ServiceEntry): void {
     if (state !== 'error' || halting.has(id) || !is(id, deps.canMoveExternally)) return;
     halting.add(id);
-    const keyOf = (node: NodeId): string => `${id} ${node} ${index().entry(id)?.since}`;
-    const wasPaused = (node: NodeId): boolean => reportedPauses.has(keyOf(node));
+    const wasPaused = (node: NodeId): boolean => {
+      const entry = index().entry(id);
+      return entry !== undefined && pausedOn(entry).includes(node);
+    };
     const paused = (node: NodeId, kept: NodeId): void => {
       if (stopped || wasPaused(node) || index().find(id) === undefined) return;
-      reportedPauses.add(keyOf(node));
       apply(id, { type: 'copy-paused', node, kept });
     };
     void pauseDuplicates({ ...deps, perform, wasPaused, paused }, id, owner).then(() => halting.delete(id));
@@ -243,7 +241,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
         apply(service, { type: 'resource-failed', node: entry.owner, reason: there.reason || 'not running' });
         return evaluate();
       }
-      // A copy without the rest of its service is stopped. It must not shut down or save its memory, which both write.
+      // This stops the writes immediately. The order runner verifies the pause before it stops a partial copy.
       if (there.kind === 'done') void deps.perform(node, service, 'pause');
     }
     deps.log.warn(

@@ -5,10 +5,13 @@
 import type { NodeId } from '#src/membership/types.ts';
 import type { Perform } from './migration-runner.ts';
 
+/** Two copies may be writing to the same disks, so an order about them is retried only briefly. */
+export const DUPLICATE_ATTEMPTS = 3;
+
 export interface DuplicatesDeps {
   readonly perform: Perform;
   readonly members: ReadonlySet<NodeId>;
-  /** Whether an earlier round has paused the copy on the node. */
+  /** Whether an earlier round, under any coordinator, has paused the copy on the node. */
   readonly wasPaused: (node: NodeId) => boolean;
   /** Reports that the copy on `node` was paused in favor of the one on `kept`. */
   readonly paused: (node: NodeId, kept: NodeId) => void;

@@ -11,6 +11,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { DUPLICATE_ATTEMPTS } from './duplicates.ts';
 import { acceptOnTarget, createMigrationRunner, type Perform, withRetries } from './migration-runner.ts';
 import { findMovedExternally } from './moved-externally.ts';
 import { oncePerBurst } from './once-per-burst.ts';
@@ -244,6 +245,14 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       } else {
         const mayStop = deps.stopsFirst(service, node).length === 0;
         operation = operation === 'probe' && mayStop ? 'stop' : 'probe';
+        // A second copy of a guest must not shut down or save its memory, because both write to shared storage.
+        const isSecondCopy = entry?.state === 'started' && performed.kind === 'done' && performed.active;
+        if (operation === 'stop' && isSecondCopy && deps.canMoveExternally(service))
+          await withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped && doubts.has(doubt))(
+            node,
+            service,
+            'pause',
+          );
       }
       await pause(clock, ASK_AGAIN_MS);
       if (!doubts.has(doubt)) return;

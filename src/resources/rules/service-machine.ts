@@ -344,8 +344,9 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
   const parts = runs && partial !== undefined ? { partial } : {};
   const series = unsteady === undefined ? {} : { unsteady };
-  const { choice, stoppedFor, frozenBy, told } = context;
+  const { paused, choice, stoppedFor, frozenBy, told } = context;
   const origin = {
+    ...(paused !== undefined && state === 'error' && { paused }),
     ...(choice !== undefined && choice.node === owner && { choice }),
     ...(stoppedFor !== undefined && owner === 0 && { stoppedFor }),
     ...(frozenBy !== undefined && frozen && { frozenBy }),

@@ -41,6 +41,11 @@ export function mayRunOn({ owner, migration }: ServiceEntry): readonly number[] 
 
 const NOWHERE: readonly number[] = [];
 
+/** A released coordinator keeps the field after the error has ended, so the times must match. */
+export function pausedOn({ paused, since }: Pick<ServiceEntry, 'paused' | 'since'>): readonly number[] {
+  return paused?.since === since ? paused.nodes : NOWHERE;
+}
+
 /** Whether the service must not run on the node, and no start, stop or migration is in progress that may change that. */
 export function isSettledWithout(entry: ServiceEntry, node: number): boolean {
   if (entry.state === 'error' || mayRunOn(entry).includes(node)) return false;

@@ -8,6 +8,7 @@ import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 import { anotherFailure } from '#src/resources/unsteady.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
+import { pausedOn } from './service-record.ts';
 
 /** The entry without its state, which the machine itself holds. */
 export type Context = Omit<ServiceEntry, 'state'>;
@@ -279,16 +280,25 @@ export function stillUnclear(entry: Context, event: EventOf<'probed'>): Patch {
 
 export function conflicting(entry: Context, event: EventOf<'conflict'>): Patch {
   const owner = event.nodes.includes(entry.owner) ? entry.owner : (event.nodes[0] ?? entry.owner);
-  return { owner, after: undefined, why: twice(event.nodes.map((node) => name(event, node))) };
+  const why = twice(event.nodes.map((node) => name(event, node)));
+  const paused = pausedOn(entry).map((node) => pauseNote(name(event, node)));
+  return { owner, after: undefined, why: why + paused.join('') };
 }
 
 export function foreignRunning(entry: Context, event: EventOf<'reported' | 'probed'>): Patch {
   return { after: undefined, why: twice([name(event, entry.owner), name(event, event.node)]) };
 }
 
-export function copyPaused(_: Context, event: EventOf<'copy-paused'>): Patch {
+export function copyPaused(entry: Context, event: EventOf<'copy-paused'>): Patch {
   const [kept, paused] = [name(event, event.kept), name(event, event.node)];
-  return { why: `${twice([kept, paused])}; Picket paused the copy on ${paused}` };
+  return {
+    paused: { since: entry.since, nodes: [...pausedOn(entry), event.node] },
+    why: twice([kept, paused]) + pauseNote(paused),
+  };
+}
+
+function pauseNote(node: string): string {
+  return `; Picket paused the copy on ${node}`;
 }
 
 export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'relocate'>): Patch {

@@ -1,13 +1,15 @@
 /** A refused order or a lost reply must not harm a healthy guest. */
 import { expect, it } from 'vitest';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
+import { toLedger } from '#src/membership/ledger.ts';
 import { type Bench, bench, type ServicesPlan } from '#test/cluster/support/services.ts';
+import { epoch } from '#test/membership/support/samples.ts';
 
 const WEB = 'service:web';
 const RUNNING: Performed = { kind: 'done', ok: true, reason: '', state: 'running' };
 const UNCLEAR: Performed = { ...RUNNING, state: 'may-run' };
 const HANDED_OVER: Performed = { ...RUNNING, state: 'stopped', handover: 'running' };
-const REFUSED: Performed = { kind: 'unknown', reason: 'the ledger here is at version 7, the order at 8' };
+const REFUSED: Performed = { kind: 'unknown', reason: 'the daemon restarts' };
 
 /** Starts a guest on node 1. Orders such as `pause@2` then get the listed answers in turn, and the last one repeats. */
 async function guest(answers: Record<string, Performed[]>): Promise<Bench> {
@@ -49,6 +51,45 @@ it("the second copy keeps running once the owner's copy has been paused in its p
   const { orders } = await foundOnNode2({ 'pause@2': [failed, failed, RUNNING] });
   expect(orders.slice(orders.indexOf(`pause ${WEB}@1`))).not.toContain(`pause ${WEB}@2`);
 });
+
+it('a new coordinator keeps the copy that its predecessor kept', async () => {
+  const { controller } = await foundOnNode2({ 'pause@2': [{ ...RUNNING, ok: false }] });
+  // A new view reports both copies as running.
+  const { entry: value } = controller.apply(WEB, { type: 'conflict', nodes: [1, 2] });
+  const ledger = toLedger([{ key: WEB, stamp: { epoch: epoch(1), version: 1 }, value }]);
+  const next = bench({ nodes: 2, services: [{ name: 'web' }], guests: true, ledger, answer: () => RUNNING });
+  next.controller.begin();
+  await next.pass();
+  expect(next.orders.filter((order) => order.startsWith('pause'))).toEqual([`pause ${WEB}@1`]);
+  expect(next.controller.entry(WEB)?.why).toContain('Picket paused the copy on node1');
+});
+
+it('a pause is forgotten once the error has been cleaned up', async () => {
+  const answers = { 'pause@2': [{ ...RUNNING, ok: false }] };
+  const { controller, orders, pass } = await foundOnNode2(answers);
+  controller.apply(WEB, { type: 'disable' });
+  await pass();
+  answers['pause@2'].splice(0, 1, { ...RUNNING, ok: true });
+  const before = orders.length;
+  controller.apply(WEB, { type: 'conflict', nodes: [1, 2] });
+  await pass();
+  expect(orders.slice(before).filter((order) => order.startsWith('pause'))).toEqual([`pause ${WEB}@2`]);
+});
+
+it.each(['a periodic probe', 'a new view'])(
+  'a partial copy that %s found is stopped only after it has been paused',
+  async (finder) => {
+    const { controller, orders, pass } = await guest({
+      'probe@2': [{ ...UNCLEAR, active: true }],
+      'pause@2': [REFUSED, REFUSED, RUNNING],
+    });
+    if (finder === 'a new view') controller.doubt(WEB, 2);
+    else controller.strayFound(WEB, 2, 'vm:web');
+    await pass();
+    const beforeStop = orders.slice(0, orders.indexOf(`stop ${WEB}@2`) + 1);
+    expect(beforeStop.filter((order) => order === `pause ${WEB}@2`)).toHaveLength(3);
+  },
+);
 
 it("a second copy is paused if the owner's libvirt does not answer while its QEMU is alive", async () => {
   const { orders, controller } = await foundOnNode2({ 'probe@1': [{ ...UNCLEAR, active: true }] });

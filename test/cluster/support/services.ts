@@ -3,6 +3,7 @@ import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { pause } from '#src/host/ports.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline, type Timeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
@@ -23,6 +24,8 @@ export interface ServicesPlan {
   readonly guests?: boolean;
   /** Replaces a node's answer. The operation then has no effect. */
   readonly answer?: (operation: string, node: number) => Performed | undefined;
+  /** The ledger that an earlier coordinator has left. */
+  readonly ledger?: Ledger;
   /** How long it takes, ms. */
   readonly takes?: () => number;
 }
@@ -93,7 +96,7 @@ export function bench(
     ...UNHINDERED,
     ...(plan.guests && { canMoveExternally: () => true }),
     config: () => config,
-    ledger: ledgerOf(),
+    ledger: plan.ledger ?? ledgerOf(),
     submit: async () => true,
     perform,
     startsBlocked: () => undefined,
