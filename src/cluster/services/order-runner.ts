@@ -243,16 +243,15 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
           deps.apply(service, { type: 'probed', node, state: 'running', reason: performed.reason });
         operation = 'probe';
       } else {
-        const mayStop = deps.stopsFirst(service, node).length === 0;
-        operation = operation === 'probe' && mayStop ? 'stop' : 'probe';
         // A second copy of a guest must not shut down or save its memory, because both write to shared storage.
-        const isSecondCopy = entry?.state === 'started' && performed.kind === 'done' && performed.active;
-        if (operation === 'stop' && isSecondCopy && deps.canMoveExternally(service))
-          await withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped && doubts.has(doubt))(
-            node,
-            service,
-            'pause',
-          );
+        const isGuest = deps.canMoveExternally(service);
+        const mayStop =
+          deps.stopsFirst(service, node).length === 0 && (performed.kind === 'done' || !isGuest);
+        operation = operation === 'probe' && mayStop ? 'stop' : 'probe';
+        const isSecondCopy =
+          isGuest && entry?.state === 'started' && performed.kind === 'done' && performed.active;
+        const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped && doubts.has(doubt));
+        if (operation === 'stop' && isSecondCopy) await perform(node, service, 'pause');
       }
       await pause(clock, ASK_AGAIN_MS);
       if (!doubts.has(doubt)) return;

@@ -91,6 +91,14 @@ it.each(['a periodic probe', 'a new view'])(
   },
 );
 
+it('a second copy is not shut down because the reply to a probe was lost', async () => {
+  const { controller, orders, pass } = await guest({ 'probe@2': [REFUSED, RUNNING] });
+  controller.doubt(WEB, 2);
+  await pass();
+  expect(orders).toContain(`pause ${WEB}@2`);
+  expect(orders).not.toContain(`stop ${WEB}@2`);
+});
+
 it("a second copy is paused if the owner's libvirt does not answer while its QEMU is alive", async () => {
   const { orders, controller } = await foundOnNode2({ 'probe@1': [{ ...UNCLEAR, active: true }] });
   expect(orders).toContain(`pause ${WEB}@2`);
