@@ -1,6 +1,6 @@
 /** Configuration and dependencies of membership, and the delegate through which it asks its node. */
 import type { HeartbeatConfig } from '#src/config/model.ts';
-import type { Clock, Datagrams, Kernel, Log, Random, Sessions } from '#src/host/ports.ts';
+import type { Host, Kernel, Log } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -58,11 +58,7 @@ export interface MembershipDeps {
   readonly store: LedgerStore;
   readonly initial: DurableState;
   readonly delegate: MembershipDelegate;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly datagrams: Datagrams;
-    readonly sessions: Sessions;
+  readonly ports: Pick<Host, 'clock' | 'random' | 'datagrams' | 'sessions'> & {
     /** Absent where the links' carriers can't be read. */
     readonly kernel?: Pick<Kernel, 'carrier' | 'mtu'>;
   };

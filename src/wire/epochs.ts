@@ -1,4 +1,6 @@
 /** Converts incarnations, members, epochs and records between protobuf and the types that membership works with. */
+
+import type { picket } from './messages.js';
 import type { Epoch, Incarnation, LedgerRecord, Member } from './types.ts';
 
 /** A uint64 as protobufjs hands it out: a number, or a Long above 2^53. */
@@ -6,26 +8,6 @@ export type WireNumber = number | { readonly low: number; readonly high: number 
 
 export class WireError extends Error {
   override readonly name = 'WireError';
-}
-
-interface WireIncarnation {
-  boot?: Uint8Array | null;
-  count?: number | null;
-}
-interface WireEpoch {
-  number?: WireNumber;
-  proposer?: number | null;
-  incarnation?: WireIncarnation | null;
-}
-interface WireMember {
-  id?: number | null;
-  incarnation?: WireIncarnation | null;
-}
-interface WireRecord {
-  key?: string | null;
-  epoch?: WireEpoch | null;
-  version?: WireNumber;
-  value?: string | null;
 }
 
 export function readNumber(value: WireNumber): number {
@@ -39,20 +21,16 @@ export function writeIncarnation(incarnation: Incarnation): { boot: Uint8Array; 
   return { boot: bootBytes(incarnation.boot), count: incarnation.count };
 }
 
-export function readIncarnation(wire: WireIncarnation | null | undefined): Incarnation {
+export function readIncarnation(wire: picket.Incarnation.$Properties | null | undefined): Incarnation {
   if (wire?.boot?.length !== 16) throw new WireError('incarnation without a boot id of 16 bytes');
   return { boot: bootText(wire.boot), count: wire.count ?? 0 };
 }
 
-export function writeEpoch(epoch: Epoch): {
-  number: number;
-  proposer: number;
-  incarnation: { boot: Uint8Array; count: number };
-} {
+export function writeEpoch(epoch: Epoch): picket.Epoch.$Shape {
   return { number: epoch.number, proposer: epoch.proposer, incarnation: writeIncarnation(epoch.incarnation) };
 }
 
-export function readEpoch(wire: WireEpoch | null | undefined): Epoch {
+export function readEpoch(wire: picket.Epoch.$Properties | null | undefined): Epoch {
   if (wire === null || wire === undefined) throw new WireError('message without an epoch');
   return {
     number: readNumber(wire.number),
@@ -61,14 +39,11 @@ export function readEpoch(wire: WireEpoch | null | undefined): Epoch {
   };
 }
 
-export function writeMember(member: Member): {
-  id: number;
-  incarnation: { boot: Uint8Array; count: number };
-} {
+export function writeMember(member: Member): picket.Member.$Shape {
   return { id: member.id, incarnation: writeIncarnation(member.incarnation) };
 }
 
-export function readMember(wire: WireMember): Member {
+export function readMember(wire: picket.Member.$Properties): Member {
   return { id: wire.id ?? 0, incarnation: readIncarnation(wire.incarnation) };
 }
 
@@ -83,18 +58,13 @@ export function valueText(record: LedgerRecord): string {
   return text;
 }
 
-export function writeRecord(record: LedgerRecord): {
-  key: string;
-  epoch: ReturnType<typeof writeEpoch>;
-  version: number;
-  value: string;
-} {
+export function writeRecord(record: LedgerRecord): picket.Record.$Shape {
   const { key, stamp, value } = record;
   const text = value === null ? '' : valueText(record);
   return { key, epoch: writeEpoch(stamp.epoch), version: stamp.version, value: text };
 }
 
-export function readRecord(wire: WireRecord): LedgerRecord {
+export function readRecord(wire: picket.Record.$Properties): LedgerRecord {
   if (!wire.key) throw new WireError('ledger record without a key');
   const stamp = { epoch: readEpoch(wire.epoch), version: readNumber(wire.version) };
   const text = wire.value ?? '';

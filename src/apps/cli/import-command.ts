@@ -4,6 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { GivenAddress } from '#src/config/import/addresses.ts';
 import { explainAuthkeys } from '#src/config/import/authkeys.ts';
+import type { GivenOutlet } from '#src/config/import/fencing.ts';
 import { type Finding, formatFinding } from '#src/config/import/findings.ts';
 import { readDirectives, type SourceText } from '#src/config/import/ha-cf-lines.ts';
 import { type ImportResult, importHeartbeat, namedStonithFile } from '#src/config/import/import.ts';
@@ -199,11 +200,7 @@ function readAddress(text: string): GivenAddress {
   return { node: found[1] ?? '', link: found[2], ip: found[3] ?? '' };
 }
 
-function readOutlet(text: string): {
-  readonly node: string;
-  readonly device: string | undefined;
-  readonly plug: string;
-} {
+function readOutlet(text: string): GivenOutlet {
   const found = /^([^=]+)=(?:([^/]+)\/)?([^/]+)$/.exec(text);
   if (found === null) throw new CliError(`--outlet must be NODE=PLUG or NODE=DEVICE/PLUG, not "${text}"`, 2);
   return { node: found[1] ?? '', device: found[2], plug: found[3] ?? '' };

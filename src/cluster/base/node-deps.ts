@@ -6,19 +6,7 @@ import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type {
-  Clock,
-  Commands,
-  Datagrams,
-  Drbd,
-  Files,
-  Kernel,
-  LockManager,
-  Random,
-  Sessions,
-  Watchdogs,
-  Webhooks,
-} from '#src/host/ports.ts';
+import type { Drbd, Host } from '#src/host/ports.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
@@ -45,18 +33,10 @@ export interface NodeDeps
   /** Folder where the firmware identifies this machine (DMI); absent: Linux's own. */
   readonly dmiFolder?: string;
   readonly drbd?: Drbd;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly commands: Commands;
-    readonly datagrams: Datagrams;
-    readonly sessions: Sessions;
-    readonly files: Files;
-    readonly kernel?: Pick<Kernel, 'carrier' | 'mtu'>;
-    readonly webhooks?: Webhooks;
-    readonly lockManager?: LockManager;
-    readonly watchdogs?: Watchdogs;
-  };
+  /** The optional ports are absent on hosts that lack them or do not need them. */
+  readonly ports: MembershipDeps['ports'] &
+    Pick<Host, 'commands' | 'files'> &
+    Partial<Pick<Host, 'webhooks' | 'lockManager' | 'watchdogs'>>;
   /** Ends this daemon and starts it again, after pending answers are sent; absent where that is impossible. */
   readonly restart?: () => void;
   /** Leaves the cluster and reboots the host, after pending answers are sent; absent where that is impossible. */

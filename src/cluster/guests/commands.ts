@@ -21,7 +21,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
+import type { Files, Host, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
 import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/preflight/guests/guest-types.ts';
@@ -38,11 +38,7 @@ export interface GuestCommandsDeps
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   /** Fence tests: they answer the members' other questions. */
   readonly tests: () => Pick<FenceTests, 'answer'>;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly commands: Commands;
-    readonly files: Pick<Files, 'read' | 'stat'>;
-  };
+  readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
 
 export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
@@ -85,7 +81,6 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     );
   }
 
-  /** Asks every node of cluster.xml at the same time. */
   async function askAll<T extends object>(
     question: GuestQuestion,
     argument: object,

@@ -1,7 +1,7 @@
 /** What the steps that synchronize one guest with the cluster have in common. */
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
-import type { Clock, Commands, Files } from '#src/host/ports.ts';
+import type { Files, Host } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -16,11 +16,7 @@ export interface SyncDeps {
   readonly store: TextStore;
   readonly peers: Peers;
   readonly baselines: Baselines;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly commands: Commands;
-    readonly files: Pick<Files, 'read' | 'stat'>;
-  };
+  readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
   readonly emit: (event: EventFields) => void;
 }
 

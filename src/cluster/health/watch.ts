@@ -20,7 +20,7 @@ import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
-import { type Clock, type Commands, type Files, type Millis, pause } from '#src/host/ports.ts';
+import { type Files, type Host, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface HealthWatchDeps {
@@ -33,9 +33,7 @@ export interface HealthWatchDeps {
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
   readonly tell: Tell;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly commands: Commands;
+  readonly ports: Pick<Host, 'clock' | 'commands'> & {
     readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
   };
   readonly redact: (text: string) => string;

@@ -14,16 +14,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
-import type {
-  Cancel,
-  Clock,
-  Commands,
-  Datagrams,
-  Files,
-  Kernel,
-  Random,
-  Watchdogs,
-} from '#src/host/ports.ts';
+import type { Cancel, Host, Kernel, Watchdogs } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
@@ -46,12 +37,7 @@ export interface QuorumControllerDeps
   readonly keys: ClusterKeys;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
-  readonly ports: {
-    readonly clock: Clock;
-    readonly datagrams: Datagrams;
-    readonly random: Random;
-    readonly commands: Commands;
-    readonly files: Files;
+  readonly ports: Pick<Host, 'clock' | 'datagrams' | 'random' | 'commands' | 'files'> & {
     readonly watchdogs?: Watchdogs;
     readonly kernel?: Pick<Kernel, 'carrier'>;
   };

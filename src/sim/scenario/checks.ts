@@ -6,7 +6,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import { choice, count, either, node, nodes, service, text } from './codecs.ts';
 import { DISK_FORMS, type DiskCheck, judgeDisk } from './disk.ts';
-import { type Form, field, type Names, optional, readForm, word, writeForm } from './forms.ts';
+import { type FormTable, field, formsOf, type Names, optional, readForm, word, writeForm } from './forms.ts';
 
 const STANDINGS = choice('member', 'left', 'lost', 'held', 'fenced', 'never');
 const STATES = choice(
@@ -50,41 +50,34 @@ const AT = field('node', node);
 const WHICH = field('service', service);
 const MANY = field('nodes', nodes);
 
-function form<Kind extends Check['kind']>(kind: Kind, ...pieces: Form['pieces']): Form<Kind> {
-  return { kind, pieces };
-}
-
-const FORMS: { readonly [Kind in Check['kind']]: Form<Kind> } = {
-  'runs-on': form('runs-on', word('service'), WHICH, word('runs on'), AT),
-  'runs-on-one-of': form('runs-on-one-of', word('service'), WHICH, word('runs on one of'), MANY),
-  'runs-once': form('runs-once', word('service'), WHICH, word('runs exactly once')),
-  'runs-nowhere': form('runs-nowhere', word('service'), WHICH, word('runs nowhere')),
-  'service-is': form('service-is', word('service'), WHICH, word('is'), field('state', STATES)),
-  'all-run-once': form('all-run-once', word('every service runs exactly once')),
-  'one-is-on': form('one-is-on', word('exactly one of'), MANY, word('is on')),
-  'one-was-shot': form('one-was-shot', word('exactly one of'), MANY, word('was shot')),
-  daemon: form('daemon', word('daemon of'), AT, field('runs', either('runs', 'is-down'))),
-  'no-shots': form('no-shots', word('shots: none')),
-  shots: form('shots', word('shots at'), AT, field('count', count)),
-  'view-is': form('view-is', word('view is'), MANY),
-  'view-has': form('view-has', word('view has'), field('count', count), word('members')),
-  'status-says': form('status-says', word('status of'), AT, word('says'), field('text', text)),
-  'status-lacks': form('status-lacks', word('status of'), AT, word('lacks'), field('text', text)),
-  'nobody-waits': form('nobody-waits', word('nobody waits')),
+const FORMS: FormTable<Check['kind']> = {
+  'runs-on': [word('service'), WHICH, word('runs on'), AT],
+  'runs-on-one-of': [word('service'), WHICH, word('runs on one of'), MANY],
+  'runs-once': [word('service'), WHICH, word('runs exactly once')],
+  'runs-nowhere': [word('service'), WHICH, word('runs nowhere')],
+  'service-is': [word('service'), WHICH, word('is'), field('state', STATES)],
+  'all-run-once': [word('every service runs exactly once')],
+  'one-is-on': [word('exactly one of'), MANY, word('is on')],
+  'one-was-shot': [word('exactly one of'), MANY, word('was shot')],
+  daemon: [word('daemon of'), AT, field('runs', either('runs', 'is-down'))],
+  'no-shots': [word('shots: none')],
+  shots: [word('shots at'), AT, field('count', count)],
+  'view-is': [word('view is'), MANY],
+  'view-has': [word('view has'), field('count', count), word('members')],
+  'status-says': [word('status of'), AT, word('says'), field('text', text)],
+  'status-lacks': [word('status of'), AT, word('lacks'), field('text', text)],
+  'nobody-waits': [word('nobody waits')],
   ...DISK_FORMS,
-  'is-on': form('is-on', AT, word('is'), field('on', either('on', 'off'))),
-  standing: form('standing', AT, word('is'), field('standing', STANDINGS)),
-  says: form('says', AT, word('says'), field('about', node), word('is'), field('standing', STANDINGS)),
-  'has-view': form('has-view', AT, word('has view'), MANY),
-  'no-view': form('no-view', AT, word('has no view')),
-  waits: form('waits', AT, word('waits')),
-  event: form(
-    'event',
-    ...[word('event'), field('event', text), field('times', ONCE), optional(word('at'), AT)],
-  ),
+  'is-on': [AT, word('is'), field('on', either('on', 'off'))],
+  standing: [AT, word('is'), field('standing', STANDINGS)],
+  says: [AT, word('says'), field('about', node), word('is'), field('standing', STANDINGS)],
+  'has-view': [AT, word('has view'), MANY],
+  'no-view': [AT, word('has no view')],
+  waits: [AT, word('waits')],
+  event: [word('event'), field('event', text), field('times', ONCE), optional(word('at'), AT)],
 };
 
-const ALL: readonly Form[] = Object.values(FORMS);
+const ALL = formsOf(FORMS);
 
 /** Reads a claim. Throws WrongWords with what is allowed. */
 export function readCheck(words: readonly string[], names: Names): Check {
@@ -96,7 +89,6 @@ export function writeCheck(check: Check, names: Names): string {
   return writeForm(ALL, check, names);
 }
 
-/** The world as checks see it. */
 export interface Witnessed {
   readonly nodes: readonly {
     readonly id: number;

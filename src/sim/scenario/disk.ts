@@ -4,7 +4,7 @@ import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { choice, node, nodes, service } from './codecs.ts';
-import { type Form, field, word } from './forms.ts';
+import { type FormTable, field, word } from './forms.ts';
 
 export type DiskCheck =
   /** Members of the last view installed there, whether or not it ever became active. */
@@ -26,17 +26,11 @@ const STATES = choice(
 
 const DISK = [word('disk of'), field('node', node), word('has')];
 
-export const DISK_FORMS: { readonly [Kind in DiskCheck['kind']]: Form<Kind> } = {
-  'disk-view': { kind: 'disk-view', pieces: [...DISK, word('view'), field('nodes', nodes)] },
-  'disk-promised': { kind: 'disk-promised', pieces: [...DISK, word('promised another view')] },
-  'disk-service': {
-    kind: 'disk-service',
-    pieces: [...DISK, word('service'), field('service', service), field('state', STATES)],
-  },
-  'disk-node': {
-    kind: 'disk-node',
-    pieces: [...DISK, word('node'), field('about', node), field('standing', STANDINGS)],
-  },
+export const DISK_FORMS: FormTable<DiskCheck['kind']> = {
+  'disk-view': [...DISK, word('view'), field('nodes', nodes)],
+  'disk-promised': [...DISK, word('promised another view')],
+  'disk-service': [...DISK, word('service'), field('service', service), field('state', STATES)],
+  'disk-node': [...DISK, word('node'), field('about', node), field('standing', STANDINGS)],
 };
 
 /** Judges a claim: undefined when it holds, else what is so. `disk`: undefined when nothing readable is on it. */

@@ -4,7 +4,6 @@
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 
-/** Names that a scenario's lines may use. */
 export interface Names {
   readonly nodes: readonly { readonly id: number; readonly name: string }[];
   readonly links: readonly string[];
@@ -25,7 +24,6 @@ export class WrongWords extends Error {
   override readonly name = 'WrongWords';
 }
 
-/** Position of a reader among the words of a line. */
 export interface Cursor {
   readonly words: readonly string[];
   next: number;
@@ -42,10 +40,15 @@ export interface Piece {
   write(from: Fields, names: Names): string | undefined;
 }
 
-/** The way in which one kind of action or check is written. */
-export interface Form<Kind extends string = string> {
-  readonly kind: Kind;
+interface Form {
+  readonly kind: string;
   readonly pieces: readonly Piece[];
+}
+
+export type FormTable<Kind extends string> = Readonly<Record<Kind, readonly Piece[]>>;
+
+export function formsOf(table: FormTable<string>): readonly Form[] {
+  return Object.entries(table).map(([kind, pieces]) => ({ kind, pieces }));
 }
 
 /** A value that is written as one word or a few. */
