@@ -96,7 +96,12 @@ describe('with postcopy="yes", a migration that converges without post-copy', ()
 });
 
 describe('a post-copy migration', () => {
-  const attributes = { postcopy: 'yes', migrate_bandwidth: '4', migrate_timeout: '8s' };
+  const attributes = {
+    postcopy: 'yes',
+    migrate_bandwidth: '4',
+    migrate_timeout: '8s',
+    shutdown_timeout: '5s',
+  };
   const story = freshGuestHosts({ g1: { home: 'n1', fill: 32, attributes } });
 
   test.for(thorough ? (['memory', 'finish-reply'] as const) : (['finish-reply'] as const))(
