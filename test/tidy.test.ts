@@ -285,6 +285,33 @@ describe('every file of src', () => {
     ).toEqual([]);
   });
 
+  // This finds the usual forms by the variable's name. It cannot prove that no code depends on a message.
+  it("does not match the daemon's own messages, except in conditions/legacy.ts", () => {
+    const message = '(?:why|reasons?|message|summary|cause|lastError|problems?|evidence|stoppedFor)';
+    const matching = anyOf(
+      new RegExp(
+        `\\b${message}\\??\\.(?:includes|startsWith|endsWith|replace(?:All)?|split|match(?:All)?|indexOf)\\(`,
+      ),
+      new RegExp(`\\.(?:test|exec)\\([\\w.]*\\b${message}\\)`),
+      /[!=]== '[^'\n]*\w \w[^'\n]*'/,
+    );
+    const daemon = ['agents/', 'cluster/', 'conditions/', 'fencing/', 'membership/', 'resources/'];
+    const found = broken(({ path, text }) =>
+      isBelow(path, daemon) && path !== 'conditions/legacy.ts'
+        ? (withoutComments(text).match(matching) ?? [])
+        : [],
+    );
+    expect(found.toSorted()).toEqual([
+      // The output of IPaddr2 and libvirt.
+      'src/agents/mapped/address-agent.ts: reason.includes(',
+      'src/agents/vm/end-migration.ts: reason.startsWith(',
+      // `mentions` searches for a name, not for a phrase.
+      'src/conditions/words.ts: message.split(',
+      // The output of a fence agent.
+      'src/fencing/agents/check-agents.ts: .test(reason)',
+    ]);
+  });
+
   it('is finished', () => {
     expect(broken(({ text }) => text.match(/\b(TODO|FIXME|XXX)\b/g) ?? [])).toEqual([]);
   });

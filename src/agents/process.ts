@@ -35,6 +35,7 @@ const TIMING: AgentTiming = {
 interface Child {
   /** How the program ended, in words; undefined while it runs. */
   ended: string | undefined;
+  exitCode?: number | undefined;
   readonly log: ProcessLog;
   readonly listeners: Set<() => void>;
 }
@@ -81,8 +82,9 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
       log: log.path,
       ...(cwd === undefined ? {} : { cwd }),
     },
-    (how) => {
+    (how, code) => {
       child.ended = how;
+      child.exitCode = code;
       early.abort();
       for (const listener of [...child.listeners]) listener();
     },
@@ -114,7 +116,7 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
 async function whyEnded(operation: Operation, child: Child, words: string): Promise<string> {
   // The news of the end may lag behind the end itself.
   await becomes(operation.ports.clock, 500, () => child.ended !== undefined);
-  const hint = child.ended === 'exit code 0' ? ' (it must stay in the foreground)' : '';
+  const hint = child.exitCode === 0 ? ' (it must stay in the foreground)' : '';
   return `the program ended at once, ${child.ended ?? 'unknown how'}${hint}: ${words || `see ${logPath(operation)}`}`;
 }
 
@@ -158,7 +160,8 @@ async function monitor(operation: Operation, children: Map<string, Child>): Prom
   if (process === undefined) return { status: 'not-running', reason: '' };
   const child = children.get(recordPath(operation));
   const how = child?.ended ? `, ${child.ended}` : '';
-  const ended = `the program (pid ${process.pid}) ended${how}`;
+  // Without the process ID, the reasons of repeated failures are equal, and status shows them once.
+  const ended = `the program ended${how}`;
   if (!commands.groupAlive(process)) {
     const words = child === undefined ? '' : await lastOutput(operation, child.log);
     return { status: 'not-running', reason: words === '' ? ended : `${ended}: ${words}` };

@@ -63,6 +63,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
     FenceTestsDeps['ports'] &
     NotifierDeps['ports'];
   readonly dmiFolder: string | undefined;
+  readonly conditions: NotifierDeps['conditions'];
   readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** What this node has found wrong with itself: the other members are told. */
@@ -147,6 +148,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   });
   const notifier = createNotifier({
     config,
+    conditions: deps.conditions,
     events: deps.events,
     emit,
     ports,

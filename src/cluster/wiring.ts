@@ -228,6 +228,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     strays,
     ports,
     redact: configManager.redact,
+    conditions: () => hooks.status().conditions ?? [],
     ownWarnings: () => [...hooks.warnings(), ...configManager.warnings()],
     quorate: () => quorum.now().quorate,
   });

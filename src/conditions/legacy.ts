@@ -6,7 +6,7 @@ import { ALTERNATIVE } from './advise.ts';
 import { type Code, classify, concerns } from './catalog.ts';
 import { picket } from './picket.ts';
 import { commandLine, run, type Step } from './step.ts';
-import type { AdvisedWarning, Area, Condition, Ending, Facts, TextFields, Wait } from './types.ts';
+import type { AdvisedWarning, Area, Cause, Condition, Ending, Facts, TextFields, Wait } from './types.ts';
 
 interface Status extends TextFields {
   readonly node: string;
@@ -227,11 +227,29 @@ export const legacy = {
     if (text.startsWith('the time')) return 'clocks';
     return text.startsWith('systemd') ? 'daemon' : 'cluster.xml';
   },
+  cause(reason: string): Cause {
+    const summary = withoutCommands(reason.replace(/; (?:to be started|frozen: .*|maintenance: .*)$/, ''));
+    if (summary === 'not started yet') return { initial: true };
+    const command = /^operator: (.*)/.exec(summary)?.[1];
+    return command === undefined ? { summary } : { command };
+  },
+  withoutCommands,
+  withoutStart: (reason: string) => reason.replace(/^start: /, ''),
+  /** 0.1.0 stored this advice with the reason, and following the first variant can destroy data. */
+  withoutAdvice: (reason: string) =>
+    reason.replace(
+      /(: stop all but one copy by hand, then disable and enable it|; clean up there by hand, then disable it, or fence \S+)$/,
+      '',
+    ),
   whyAway(why: string, [step]: readonly Step[]): string {
     const at = step === undefined ? -1 : why.indexOf(commandLine(step));
     return at < 0 ? why : why.slice(0, Math.max(0, why.lastIndexOf('; ', at)));
   },
 } as const;
+
+function withoutCommands(reason: string): string {
+  return reason.replaceAll(/ \(picket [^)]*\)|: picket [^;]*/g, '');
+}
 
 /** Cuts the text before the clause that proposes the first step. */
 export function withoutRemedy(text: string, [step]: readonly Step[]): string {

@@ -68,6 +68,16 @@ export interface Ending extends Advice {
   readonly manual?: true;
 }
 
+/** What `picket why` needs to know about the reason for which a service needs a node. Empty if the text is shown as it is. */
+export interface Cause {
+  /** The service has never been started. */
+  readonly initial?: true;
+  /** The operator's command. */
+  readonly command?: string;
+  /** The reason without its consequence. */
+  readonly summary?: string;
+}
+
 /** An entry of the catalog. The parameter of `render` declares the facts that the code requires. */
 export interface Definition {
   /** Defaults to `error`. */

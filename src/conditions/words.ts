@@ -16,6 +16,11 @@ export function times(count: number): string {
   return count === 1 ? 'once' : count === 2 ? 'twice' : `${count} times`;
 }
 
+/** Whether a message contains the name of a node or service, so that a prefix would repeat it. The wording is irrelevant. */
+export function mentions(message: string, name: string): boolean {
+  return message.split(/[\s,;()]+/).some((word) => word.replace(/[.:]$/, '') === name);
+}
+
 /** ` by root`, or nothing if the operator is unknown. */
 export function by(who: string): string {
   return who === '' ? '' : ` by ${who}`;

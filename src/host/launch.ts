@@ -8,7 +8,10 @@ import { type Exit, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
 /** `exited` gets words such as `exit code 3`, or `signal SIGKILL`. Rejects with HostError if it can't start. */
-export async function launch(spec: LaunchSpec, exited?: (how: string) => void): Promise<ProcessId> {
+export async function launch(
+  spec: LaunchSpec,
+  exited?: (how: string, code?: number) => void,
+): Promise<ProcessId> {
   await spawnTurn();
   const isOwn = isOwnStorage(spec.log);
   const path = isOwn ? spec.log : '/dev/null';
@@ -17,7 +20,9 @@ export async function launch(spec: LaunchSpec, exited?: (how: string) => void): 
     const program = { ...launchedIn(spec.cwd ?? '', isOwn ? '' : spec.log, spec), env: spec.env };
     const child = await spawnGroup({ ...program, stdout: log, stderr: log });
     child.unref();
-    void child.exit.then((exit) => exited?.(describeExit(exit)));
+    void child.exit.then((exit) =>
+      exited?.(describeExit(exit), exit.kind === 'exited' ? exit.code : undefined),
+    );
     return child.process;
   } finally {
     closeSync(log);

@@ -178,7 +178,7 @@ export interface Commands {
    */
   dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
   /** Starts a program in its own process group; it outlives this daemon. Rejects with HostError if it can't start. */
-  launch(spec: LaunchSpec, exited?: (how: string) => void): Promise<ProcessId>;
+  launch(spec: LaunchSpec, exited?: (how: string, code?: number) => void): Promise<ProcessId>;
   /** Whether exactly that process (not a later one with its pid) is alive and not a zombie. */
   alive(process: ProcessId): boolean;
   /** Whether any process of its group, the leader or one it left behind, still lives (zombies do not count). */

@@ -1,4 +1,5 @@
 /** A service as the ledger keeps it: the snapshot of its state machine, and all a new coordinator needs to go on. */
+import type { Cause } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** States of a service, under rgmanager's names. */
@@ -55,6 +56,11 @@ export interface ServiceEntry {
   readonly choice?: Choice | undefined;
   /** Why the service was stopped on its last node; only while it has none. `why` speaks of the stop itself by then. */
   readonly stoppedFor?: string | undefined;
+  /**
+   * Describes `stoppedFor ?? why` while the service stops or has no node. Read it with `causeOf`: eb1dfd59 keeps unknown fields
+   * when it replaces the text, so this field applies only while `of` equals the text.
+   */
+  readonly cause?: (Cause & { readonly of: string }) | undefined;
   /** Who froze the service; absent when that is not known. Counts only while it is frozen. */
   readonly frozenBy?: Said | undefined;
   /** Last command of an operator about what the service is to do; absent when none is known. */
@@ -80,6 +86,8 @@ export interface Choice {
   readonly from: number;
   /** Why the service needed a node. */
   readonly cause: string;
+  /** Describes `cause`. Absent if a released version made the choice. */
+  readonly facts?: Cause;
   /** What decided between the nodes, in words: "the fewest services". */
   readonly rule: string;
   /** The other nodes; `able`: they could have taken it as well. */
@@ -91,6 +99,8 @@ export interface Failure {
   readonly node: number;
   readonly at: Millis;
   readonly why: string;
+  /** The start failed. Released versions prefix `why` instead. */
+  readonly atStart?: true;
   /** Other nodes go first, but without one this node is tried at once: much may have changed since the failure. */
   readonly worthATry?: true;
 }

@@ -250,7 +250,7 @@ describe('monitor and watch', () => {
     await told.promise;
     expect(await agent.monitor(operation, 0)).toMatchObject({
       status: 'not-running',
-      reason: expect.stringMatching(/^the program \(pid \d+\) ended, signal SIGKILL$/),
+      reason: expect.stringMatching(/^the program ended, signal SIGKILL$/),
     });
     end?.();
   });

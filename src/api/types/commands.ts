@@ -220,6 +220,7 @@ export const ConfigDiff = object({
   from: object(version),
   to: nullable(object(version, 'Null if the file has errors')),
   problems,
+  errors: optional(list(text(), 'The errors among the problems; absent if there are none')),
   objections: list(text(), 'Reasons that prevent a push now, each with its remedy'),
   services: list(ConfigServiceDiff),
   others: list(text(), 'Changes outside the services, one line each'),

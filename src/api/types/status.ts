@@ -310,7 +310,13 @@ export const Explanation = object({
   waits: nullable(text('Why the service has not started or stopped yet')),
   rules: list(text(), 'Placement rules from cluster.xml, one line each'),
   nodes: list(
-    object({ node: text(), eligible: flag(), owner: flag(), reasons: list(text()) }),
+    object({
+      node: text(),
+      eligible: flag(),
+      owner: flag(),
+      reasons: list(text()),
+      summaries: optional(list(text(), 'The reasons in their short form, without commands')),
+    }),
     'The best node comes first, and ineligible nodes come last',
   ),
 });

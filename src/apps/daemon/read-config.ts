@@ -24,7 +24,8 @@ export function readConfig({ text: given, name, restore }: ConfigText): ReadFile
 
 function asRead({ config, problems: found }: LoadResult, text: string): ReadFile {
   const problems = formatProblems(found);
-  if (config === undefined) return { configuration: undefined, problems };
+  const errors = formatProblems(found.filter(({ severity }) => severity === 'error'));
+  if (config === undefined) return { configuration: undefined, problems, errors };
   const secret = secretAttributes(agents);
   const configuration = { config, text, digest: checksum(text), secrets: secretsOf(text, secret) };
   return { configuration, problems, hasSecrets: secretParts(text, secret).length > 0 };

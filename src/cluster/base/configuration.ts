@@ -17,6 +17,8 @@ export interface ReadFile {
   readonly configuration: Configuration | undefined;
   /** Errors and warnings as lines for people, errors first. */
   readonly problems: readonly string[];
+  /** The errors among `problems`; absent if there are none. */
+  readonly errors?: readonly string[];
   /** The file held masked values (`picket config show`): `configuration` has those of the version in force. */
   readonly masked?: boolean;
   /** The file holds secrets: not everybody may read it. */

@@ -4,6 +4,7 @@
  */
 
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import { mentions } from '#src/conditions/words.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 
 /** `instances`: all of the service. `isMember`: whether the node is there, so that its instance can follow. */
@@ -42,7 +43,7 @@ export async function runOnInstances(
   const count =
     failed.length === results.length ? '' : `${failed.length} of ${results.length} instances failed: `;
   const told = failed.map(({ instance, result }) =>
-    result.message.startsWith(instance.id) ? result.message : `${instance.id}: ${result.message}`,
+    mentions(result.message, instance.id) ? result.message : `${instance.id}: ${result.message}`,
   );
   return { code: first.result.code, message: `${count}${told.join('; ')}`, owner };
 }

@@ -14,6 +14,7 @@ import { advise, messageOf } from '#src/conditions/advise.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { failureReason } from '#src/resources/rules/failed-starts.ts';
 import { best } from '#src/resources/rules/placement.ts';
 import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/service-events.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
@@ -273,7 +274,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (restricted !== undefined) return result('AGAIN', `${id} is not started: ${restricted}`, entry);
     const pending = deps.coordinator.startsBlocked() !== undefined;
     const last = entry.failedOn.at(-1);
-    const why = pending || last === undefined ? blocked : `${last.why}; ${blocked}`;
+    const why = pending || last === undefined ? blocked : `${failureReason(last)}; ${blocked}`;
     return result(pending ? 'FENCE' : 'FAIL', `${id} is not started: ${why}`, entry);
   }
 

@@ -184,7 +184,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       services: deps.services,
       nextChange,
       clock,
-      isNext: (service) => rollout.heldBack(service) !== undefined && waiting().length === 0,
+      reported: [...waiting().keys()],
+      isNext: (service) => rollout.heldBack(service) !== undefined && waiting().size === 0,
       isCurrent: () => !stopped && record?.digest === digest,
     });
   }
@@ -253,25 +254,27 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const isCurrent = (): boolean => !stopped && record?.digest === next.digest;
     const inForce = `${nameOf(next)} is in force on ${members.map(deps.nodeName).join(', ')}`;
     while (isCurrent() && (record?.changing.length ?? 0) > 0 && clock.now() < end) {
-      const stuck = waiting();
-      if (stuck.length === record?.changing.length) return result('SUCCESS', inForce, stuck);
+      if (waiting().size === record?.changing.length) break;
       await deps.nextChange();
     }
     if (!isCurrent()) return result('SUCCESS', `${inForce}; the rest goes on: see picket status`);
-    return result('SUCCESS', inForce, waiting());
+    return result('SUCCESS', inForce, [...waiting().values()]);
   }
 
   /** Services that need a person, or a node, before they can follow; then those that can't follow before them. */
-  function waiting(): readonly string[] {
+  function waiting(): ReadonlyMap<string, string> {
     const changing = record?.changing ?? [];
-    const stuck = changing.flatMap(({ service }) => needs(service) ?? []);
-    if (stuck.length === 0) return [];
-    const others = changing.filter(({ service, what }) => what === 'changed' && needs(service) === undefined);
-    const held = others.flatMap(({ service }) => {
-      const why = rollout.heldBack(service);
-      return why === undefined ? [] : [`${service} follows later: ${why}`];
-    });
-    return [...stuck, ...held];
+    const lines = new Map<string, string>();
+    for (const { service } of changing) {
+      const line = needs(service);
+      if (line !== undefined) lines.set(service, line);
+    }
+    if (lines.size === 0) return lines;
+    for (const { service, what } of changing) {
+      const why = what === 'changed' && !lines.has(service) ? rollout.heldBack(service) : undefined;
+      if (why !== undefined) lines.set(service, `${service} follows later: ${why}`);
+    }
+    return lines;
   }
 
   function needs(service: string): string | undefined {

@@ -22,9 +22,9 @@ export interface DiffInput {
 
 export function diffConfig({ inUse, running, next, ledger, agents }: DiffInput): ConfigDiff {
   const from = { version: inUse.config.version, digest: inUse.digest };
-  const { configuration, problems } = next;
+  const { configuration, problems, errors = problems } = next;
   if (configuration === undefined)
-    return { ok: false, from, to: null, problems, objections: [], services: [], others: [] };
+    return { ok: false, from, to: null, problems, errors, objections: [], services: [], others: [] };
   const { config, digest } = configuration;
   const to = { version: config.version, digest };
   if (digest === inUse.digest)

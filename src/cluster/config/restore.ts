@@ -9,11 +9,12 @@ import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import { type ConfigurationSource, nameOf } from '#src/cluster/base/configuration.ts';
 import type { LocalConfig } from './local-config.ts';
+import { restartObjections } from './restart-parts.ts';
 
 export interface RestoreDeps {
   readonly source: Pick<ConfigurationSource, 'path' | 'parse' | 'withVersion'>;
   readonly nodeName: string;
-  readonly localConfig: Pick<LocalConfig, 'behind' | 'current' | 'reread' | 'replaceFile'>;
+  readonly localConfig: Pick<LocalConfig, 'behind' | 'config' | 'current' | 'reread' | 'replaceFile'>;
   readonly history: () => Promise<readonly HistoryEntry[]>;
   /** Text of a version, from this node or another member; undefined when none has it. */
   readonly textOf: (digest: string) => Promise<string | undefined>;
@@ -47,7 +48,9 @@ export async function restoreVersion(
   if (isSame) return refused('INVAL', `${inForce} and says the same as version ${version}`);
   const reason = `version ${version} restored${why === '' ? '' : `: ${why}`}`;
   const pushed = await deps.push({ text: next, name: `version ${version}`, who, why: reason });
-  if (pushed.ok || !pushed.problems.some((line) => line.includes('restart-daemon'))) return pushed;
+  const needsRestart =
+    configuration && restartObjections(localConfig.config, configuration.config).length > 0;
+  if (pushed.code !== 'FAIL' || !needsRestart) return pushed;
   const file = `picket config show ${version} > cluster.xml prints the file; give it a config_version above`;
   return { ...pushed, problems: [...pushed.problems, `${file} ${current.config.version}`] };
 }

@@ -9,6 +9,8 @@ export interface StartsDeps extends Pick<NodeContext, 'clock' | 'nextChange'> {
   readonly services: () => Pick<ServiceController, 'entry' | 'unplaced' | 'isPassing'>;
   /** Whether another service is about to give up what that one waits for. */
   readonly isNext: (service: string) => boolean;
+  /** Services that already have a line in the result. */
+  readonly reported: readonly string[];
   /** Whether the version is still in force, and this node coordinates. */
   readonly isCurrent: () => boolean;
 }
@@ -20,7 +22,7 @@ const LONGEST_START_MS: Millis = 60_000;
 export async function withStarts(
   done: ConfigPushResult,
   touched: readonly string[],
-  { services, isNext, nextChange, isCurrent, clock }: StartsDeps,
+  { services, isNext, reported, nextChange, isCurrent, clock }: StartsDeps,
 ): Promise<ConfigPushResult> {
   const isOnItsWay = (id: string): boolean => {
     const entry = services().entry(id);
@@ -41,7 +43,7 @@ export async function withStarts(
   });
   if (idle.length === 0) return done;
   const what = idle.length === 1 ? "1 service doesn't" : `${idle.length} services don't`;
-  const said = idle.filter(({ id }) => !done.problems.some((line) => line.startsWith(`${id} `)));
+  const said = idle.filter(({ id }) => !reported.includes(id));
   return {
     ...done,
     message: `${done.message}; ${what} start: ${idle.map(({ id }) => id).join(', ')}`,

@@ -191,12 +191,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed: deps.changed,
   });
 
-  const directives = createDirectives({
-    config,
-    ledger,
-    submit: deps.submit,
-    changed: () => restricted(),
-  });
+  const directives = createDirectives({ ledger, submit: deps.submit, changed: () => restricted() });
 
   const health = createClusterHealth({
     view,

@@ -14,11 +14,21 @@ import type { EventScope } from '#src/conditions/events/catalogue.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
-import { bodyOf, environmentOf, matches, type Notification, shownTarget } from './notification.ts';
+import {
+  bodyOf,
+  codesOf,
+  environmentOf,
+  matches,
+  type Notification,
+  reportedBy,
+  shownTarget,
+} from './notification.ts';
 
 export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly nodeName: string;
   readonly isCoordinator: () => boolean;
+  /** The conditions in this node's status. */
+  readonly conditions: () => readonly Condition[];
   readonly events: Pick<EventLog, 'onEvent'>;
   readonly ports: {
     readonly clock: Clock;
@@ -78,6 +88,9 @@ export function createNotifier(deps: NotifierDeps): Notifier {
   async function tellAll(receiver: Receiver): Promise<void> {
     receiver.busy = true;
     for (let event = receiver.queue.shift(); event !== undefined; event = receiver.queue.shift()) {
+      const isProblem = codesOf(event).length > 0;
+      // An event is emitted in the middle of a change, so the status is read in a later turn.
+      if (isProblem) await pause(deps.ports.clock, 0);
       if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
       const { dropped } = receiver;
       receiver.dropped = 0;
@@ -86,6 +99,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
         teller: deps.nodeName,
         dropped,
         event,
+        ...reportedBy(event, isProblem ? deps.conditions() : []),
       });
       if (problem !== undefined) receiver.dropped += dropped + 1;
       judge(receiver, problem);

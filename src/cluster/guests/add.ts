@@ -52,7 +52,7 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   const digest = checksum(edited.text);
   const found = { report: report ?? null, diff: 'diff' in shown ? shown.diff : [], digest };
   const change = await deps.configManager().diff(edited.text, 'cluster.xml');
-  const wrong = change.ok ? [] : [...change.problems.filter(isError), ...change.objections];
+  const wrong = [...(change.errors ?? []), ...change.objections];
   const all = [...problems, ...wrong];
   if (wrong.length > 0 || (problems.length > 0 && command.force !== true)) {
     const wayOut = wrong.length > 0 ? '' : '; --force adds it all the same';
@@ -93,11 +93,6 @@ function astray({ on }: GuestReport, eligibleNodes: readonly string[]): readonly
       ({ node }) =>
         `it runs on ${node}, which its failover domain does not allow: it would move away at once`,
     );
-}
-
-/** Whether a line of {@link formatProblem} is an error: warnings are about the rest of the file. */
-function isError(line: string): boolean {
-  return !/^\S+:\d+:\d+: warning: /.test(line);
 }
 
 /** Resource types that this version can't start: the guest would be left alone. */

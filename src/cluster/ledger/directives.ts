@@ -5,8 +5,6 @@
 
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import { nameOfNode } from '#src/config/node-names.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Restricts, Submit } from './directive-effects.ts';
@@ -46,7 +44,6 @@ interface Said {
 }
 
 export interface DirectivesDeps {
-  readonly config: () => ClusterConfig;
   /** Ledger that the view began with. */
   readonly ledger: Ledger;
   readonly submit: Submit;
@@ -54,7 +51,7 @@ export interface DirectivesDeps {
   readonly changed: () => void;
 }
 
-export function createDirectives({ config, ledger, submit, changed }: DirectivesDeps): Directives {
+export function createDirectives({ ledger, submit, changed }: DirectivesDeps): Directives {
   const current = new Map<string, DirectiveRecord | undefined>();
   /** The last directive for each key, so that the end of an earlier one does not undo it. */
   const last = new Map<string, DirectiveRecord>();
@@ -107,9 +104,8 @@ export function createDirectives({ config, ledger, submit, changed }: Directives
     standbyText(node) {
       const word = standby(node);
       if (word === undefined) return undefined;
-      const name = nameOfNode(config().nodes, node);
       const until = get(standbyKey(node)) === undefined ? ' until it has rebooted' : '';
-      return `in standby${until}${byWhom(word)} (picket online ${name})`;
+      return `in standby${until}${byWhom(word)}`;
     },
     startsBlocked(inPlace = false) {
       const maintenance = get(MAINTENANCE);

@@ -28,6 +28,7 @@ const SERVICE: Fields<ServiceEntry> = {
   paused: true,
   choice: true,
   stoppedFor: true,
+  cause: true,
   frozenBy: true,
   told: true,
   since: true,

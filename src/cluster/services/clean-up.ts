@@ -1,6 +1,7 @@
 /** The way out of `failed` and `error`, which needs a person: the same text and commands everywhere. Pure. */
 
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { disableCleaned, picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -8,10 +9,6 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Copies } from './copies.ts';
 
 type Nodes = readonly { readonly id: number; readonly name: string }[];
-
-/** Advice that a former version appended to the reason in the ledger; followed to the letter, the first one harms. */
-const FORMER_ADVICE =
-  /(: stop all but one copy by hand, then disable and enable it|; clean up there by hand, then disable it, or fence \S+)$/;
 
 const REMOVE_CAUSE = 'first remove the cause of that';
 
@@ -21,7 +18,7 @@ export function needsCleaning({ state }: Pick<ServiceEntry, 'state'>): boolean {
 
 /** Why the service is in its state, with the way out where it needs a person. `nodes`: all of cluster.xml. */
 export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
-  const why = entry.why.replace(FORMER_ADVICE, '');
+  const why = legacy.withoutAdvice(entry.why);
   if (!needsCleaning(entry)) return advise`${why}`;
   const link = entry.foreignState === undefined ? ';' : ', or';
   const summary = entry.state === 'failed' ? `${why}${link} ${REMOVE_CAUSE}` : why;

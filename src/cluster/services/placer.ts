@@ -19,6 +19,7 @@ import {
   type PlacementNode,
   rank,
   type Surroundings,
+  summaries,
 } from '#src/resources/rules/placement.ts';
 import {
   company,
@@ -121,6 +122,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       name,
       member: deps.members.has(id),
       notReady: behind ?? waits,
+      standby: stays !== undefined && !leaving.has(id),
       passing,
       load: weight,
       services,
@@ -145,33 +147,30 @@ export function createPlacement(deps: PlacingDeps): Placement {
   }
 
   /** Why the node can't take the service itself, whatever is kept together with it; undefined when it can. */
-  function refusal(service: ServiceConfig, node: PlacementNode): string | undefined {
+  function refusal(service: ServiceConfig, node: PlacementNode): NodeRank | undefined {
     const around = (): Surroundings => ({
       objections: objections(relations(), service, node.id),
       company: 0,
       strands: 0,
     });
     const [only] = rankOn(service, [node], around, {});
-    return only?.eligible === false ? only.reasons.join('; ') : undefined;
+    return only?.eligible === false ? only : undefined;
   }
 
   /** Objections of services that are kept together with this one, run elsewhere, and could not come along. */
   function groupObjections(service: ServiceConfig, node: PlacementNode): readonly Objection[] {
     return index()
       .together(service)
-      .flatMap((other) => {
+      .flatMap((other): readonly Objection[] => {
         const entry = index().entry(other.id);
         if (entry === undefined || entry.owner === 0 || entry.owner === node.id) return [];
         const pinned = entry.frozen ? 'it is frozen' : frozenAbove(index(), other.id);
-        const words = pinned ?? refusal(other, node);
-        if (words === undefined) return [];
-        return [
-          {
-            kind: 'together',
-            words: `${other.id}, kept together with it: ${words}`,
-            passing: false,
-          } as const,
-        ];
+        const about = `${other.id}, kept together with it: `;
+        if (pinned !== undefined) return [{ kind: 'together', words: about + pinned, passing: false }];
+        const refused = refusal(other, node);
+        if (refused === undefined) return [];
+        const summary = about + summaries(refused).join('; ');
+        return [{ kind: 'together', words: about + refused.reasons.join('; '), summary, passing: false }];
       });
   }
 
@@ -316,12 +315,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       );
       return tries.toSorted((a, b) => a.at - b.at)[0];
     },
-    keptByStandby(id) {
-      const found = ranks(id).filter(({ node, eligible, reasons }) => {
-        return !eligible && reasons.length === 1 && reasons[0] === deps.standby(node);
-      });
-      return found.map(({ name }) => name);
-    },
+    keptByStandby: (id) => ranks(id).flatMap(({ name, keptByStandby }) => (keptByStandby ? [name] : [])),
     isPassing(id) {
       const found = ranks(id);
       return awaited(found) !== undefined || (best(found) === 0 && found.some(({ passing }) => passing));

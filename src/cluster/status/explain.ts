@@ -7,8 +7,9 @@ import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { NodeRank } from '#src/resources/rules/placement.ts';
+import { summaries } from '#src/resources/rules/placement.ts';
 
 export interface ExplainDeps {
   readonly services: Pick<ServiceController, 'index' | 'ranks' | 'unplaced' | 'stopWaits'>;
@@ -18,7 +19,7 @@ export interface ExplainDeps {
 
 /** `service`: an id, or a name for `service:NAME`, or else for `vm:NAME`. */
 export function explainService({ services, domains, nodes }: ExplainDeps, service: string): ExplainResult {
-  const nodeName = (node: NodeId): string => nodes.find((one) => one.id === node)?.name ?? `node ${node}`;
+  const nodeName = (node: NodeId): string => nameOfNode(nodes, node);
   const id = service.includes(':') ? service : `service:${service}`;
   const instances = services.index.instances(id);
   const guest = id === service || instances.length > 0 ? undefined : services.index.find(`vm:${service}`);
@@ -42,16 +43,15 @@ export function explainService({ services, domains, nodes }: ExplainDeps, servic
       ...(why.steps.length > 0 && { steps: why.steps }),
       waits: services.stopWaits(one.id) ?? services.unplaced(one.id) ?? null,
       rules: rulesOf(one, domains, nodeName),
-      nodes: ranks.map((rank) => showRank(rank, owner)),
+      nodes: ranks.map((rank) => {
+        const { node, name, eligible, reasons } = rank;
+        return { node: name, eligible, owner: node === owner, reasons, summaries: summaries(rank) };
+      }),
     };
   });
   const owners = explanations.flatMap(({ owner }) => owner ?? []);
   const owner = owners.length === 0 ? null : owners.join(', ');
   return { code: 'SUCCESS', message: '', owner, explanations };
-}
-
-function showRank({ node, name, eligible, reasons }: NodeRank, owner: NodeId): Explanation['nodes'][number] {
-  return { node: name, eligible, owner: node === owner, reasons };
 }
 
 function rulesOf(

@@ -11,6 +11,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
+import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { turnedOff } from './service-why.ts';
@@ -117,7 +118,7 @@ function failedStarts(
 ): { readonly cause: string; readonly since: Millis } | undefined {
   if (failedOn.length === 0) return undefined;
   const latest = [...new Map(failedOn.map((failure) => [failure.node, failure])).values()];
-  const reasons = Map.groupBy(latest, ({ why }) => why.replace(/^start: /, ''));
+  const reasons = Map.groupBy(latest, failureSummary);
   const where = [...reasons].map(([why, failures]) => {
     const names = nodes.filter(({ id }) => failures.some(({ node }) => node === id)).map(({ name }) => name);
     return `on ${names.join(' and ')}: ${why}`;

@@ -4,7 +4,9 @@ import type { ServiceStatus } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
 import { pausedUntil, unsteadyNow } from '#src/resources/unsteady.ts';
 
@@ -35,11 +37,14 @@ export function unsteadyWords(
     last,
   }: { readonly nodeName: Named; readonly members: readonly number[]; readonly last: string },
 ): { readonly where: string; readonly why: string; readonly everywhere: boolean } {
-  const failures = new Map([...failedOn.map((failure) => [failure.node, failure.why] as const), [node, why]]);
+  const failures = new Map([
+    ...failedOn.map((failure) => [failure.node, failureSummary(failure)] as const),
+    [node, why],
+  ]);
   const everywhere = members.every((id) => failures.has(id));
   const nodes = [...failures.keys()];
   const where = everywhere && nodes.length > 1 ? 'any node' : nodes.map(nodeName).join(' and ');
-  const reasons = Map.groupBy(failures, ([, words]) => words.replace(/^start: /, '').replace(PROCESS, ''));
+  const reasons = Map.groupBy(failures, ([, words]) => words);
   const each = [...reasons].map(
     ([words, same]) => `on ${same.map(([id]) => nodeName(id)).join(' and ')}: ${words}`,
   );
@@ -47,9 +52,6 @@ export function unsteadyWords(
   const because = reasons.size === 1 ? `: ${[...reasons.keys()].join()}` : `; ${each.join('; ')}`;
   return { where: `on ${where}`, why: `${often}${because}`, everywhere };
 }
-
-/** A number that is another one each time. */
-const PROCESS = / \(pid \d+\)/;
 
 /** Wait of a service that fails again and again: since when, how often, why, and what a person can do. */
 export function unsteadyWait(
@@ -66,7 +68,7 @@ export function unsteadyWait(
   // An operator wants it down, or has to look at it first.
   if (entry.held || entry.state === 'failed' || entry.state === 'disabled') return [];
   const { node, last, since } = series;
-  const nodeName = (one: number): string => nodes.find((its) => its.id === one)?.name ?? `node ${one}`;
+  const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
   const words = unsteadyWords(entry, series, { nodeName, members, last: ` ${seconds} s ago` });
   // That it runs now promises no end: it has done so each time.

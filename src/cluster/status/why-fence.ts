@@ -8,6 +8,7 @@ import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/le
 import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -98,10 +99,5 @@ function silentHost(fence: FenceRecord): string {
 }
 
 export function nameOf(id: NodeId, { config }: Pick<FenceInput, 'config'>): string {
-  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-}
-
-/** A reason without the command that it ends with: that one is proposed as a step, and only while it helps. */
-export function withoutCommands(reason: string): string {
-  return reason.replaceAll(/ \(picket [^)]*\)|: picket [^;]*/g, '');
+  return nameOfNode(config.nodes, id);
 }

@@ -3,12 +3,12 @@
 import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { withoutCommands } from './why-fence.ts';
 import type { WhyInput } from './why-node.ts';
 import { backFromStandby } from './why-restricted.ts';
 
@@ -41,7 +41,7 @@ export function whyNotHome(
   const rank = explained?.nodes.find((one) => one.node === name);
   if (rank?.eligible === false) {
     const standby = standbyDirective(ledger, node.id);
-    const because = `${prefers}, which can't take it: ${withoutCommands(rank.reasons.join('; '))}`;
+    const because = `${prefers}, which can't take it: ${summariesOf(rank).join('; ')}`;
     return { because: [because], next: standby === undefined ? [] : [backFromStandby(name, standby)] };
   }
   const isLive = live(service);
@@ -51,6 +51,11 @@ export function whyNotHome(
     ? advise`to bring it home as it runs: ${picket('migrate', service.id, name)}`
     : advise`to bring it home, which stops it meanwhile: ${picket('relocate', service.id, name)}`;
   return { because: [`${prefers}, and ${stays}`], next: [way] };
+}
+
+/** A released coordinator sends only the full reasons. */
+export function summariesOf({ summaries, reasons }: Explanation['nodes'][number]): readonly string[] {
+  return summaries ?? reasons.map(legacy.withoutCommands);
 }
 
 /** The best node of the domain, where that is better than the owner. */

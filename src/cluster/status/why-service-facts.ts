@@ -1,9 +1,11 @@
 /** What the ledger remembers of a service: who said what, why a node was chosen, what failed. Pure. */
 import type { Why } from '#src/api/types/status.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { Choice, ServiceEntry } from '#src/resources/service-entry.ts';
-import { fenceFacts, nameOf, withoutCommands } from './why-fence.ts';
+import { fenceFacts, nameOf } from './why-fence.ts';
 import type { WhyInput } from './why-node.ts';
 
 type Facts = Why['known'];
@@ -20,12 +22,11 @@ export function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
     const text = `failed on ${nameOf(unsteady.node, input)}${times}: ${unsteady.why}`;
     facts.push({ at: unsteady.last, text });
   }
-  for (const { node, at, why } of failedOn)
-    if (at !== unsteady?.last)
-      facts.push({
-        at,
-        text: `failed on ${nameOf(node, input)}: ${why.replace(/^start: (?=start of)/, '')}`,
-      });
+  for (const failure of failedOn.filter(({ at }) => at !== unsteady?.last))
+    facts.push({
+      at: failure.at,
+      text: `failed on ${nameOf(failure.node, input)}: ${failureSummary(failure)}`,
+    });
   for (const { node, at, why } of notTo)
     facts.push({ at, text: `did not migrate to ${nameOf(node, input)}: ${why}` });
   // The fence that it waits for, or that brought it here.
@@ -37,10 +38,10 @@ export function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   return [...fence, ...facts].toSorted((a, b) => a.at - b.at);
 }
 
-function choiceFacts({ node, at, rule, others }: Choice, input: WhyInput): Facts {
+function choiceFacts({ node, at, rule, others, facts }: Choice, input: WhyInput): Facts {
   const rejected = others.map((other) => {
     const name = nameOf(other.node, input);
-    const why = withoutCommands(other.why);
+    const why = facts === undefined ? legacy.withoutCommands(other.why) : other.why;
     return {
       at,
       text: other.able ? `${name} could have taken it as well: ${why}` : `not ${name}: ${why}`,

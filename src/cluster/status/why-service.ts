@@ -6,17 +6,19 @@ import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
+import { mentions } from '#src/conditions/words.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { mayRunOn, NOT_STARTED, newEntry } from '#src/resources/rules/service-record.ts';
-import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
+import { causeOf, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
+import type { Choice, ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
 import { unsteadyNow } from '#src/resources/unsteady.ts';
 import { unsteadyWords } from './unsteady.ts';
-import { fenceProgress, fenceWayOut, nameOf, withoutCommands } from './why-fence.ts';
+import { fenceProgress, fenceWayOut, nameOf } from './why-fence.ts';
 import { blindness, type Finding, type WhyInput } from './why-node.ts';
-import { whyNotHome } from './why-not-home.ts';
+import { summariesOf, whyNotHome } from './why-not-home.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 import { serviceFacts } from './why-service-facts.ts';
 
@@ -133,13 +135,11 @@ function orphaned({ service: { id }, entry, input, explained }: Case): Finding {
 function nobody(explained: Explanation | undefined, lost: string): readonly string[] {
   const others = explained?.nodes.filter(({ node }) => node !== lost) ?? [];
   if (others.length === 0) return [];
-  const same = Map.groupBy(others, ({ reasons }) =>
-    reasons.join(', ').replace('start: start of', 'start of'),
-  );
+  const same = Map.groupBy(others, (rank) => summariesOf(rank).join(', '));
   const list = [...same]
     .map(([why, nodes]) => `${nodes.map(({ node }) => node).join(' and ')}: ${why}`)
     .join('; ');
-  return [`no ${lost === '' ? '' : 'other '}node can take it: ${withoutCommands(list)}`];
+  return [`no ${lost === '' ? '' : 'other '}node can take it: ${list}`];
 }
 
 /** It wants a node, and has none. */
@@ -149,16 +149,15 @@ function waiting(given: Case): Finding {
   const { ledger, config } = input;
   const restricted = restrictions(id, entry, input.ledger, true);
   const rejected = explained?.nodes.every(({ eligible }) => !eligible) === true ? nobody(explained, '') : [];
-  const waits = explained?.waits ?? entry.why;
   const because =
     restricted.length > 0
       ? restricted.map(({ why }) => why)
       : rejected.length > 0
         ? rejected
-        : [withoutCommands(waits)];
+        : [explained?.waits ?? entry.why];
   // What failed on the nodes is told with them.
   const cause =
-    entry.failedOn.length > 0 ? [] : causeOf(entry.stoppedFor ?? entry.why, entry.lastOwner, given);
+    entry.failedOn.length > 0 ? [] : causeText({ ...causeOf(entry), from: entry.lastOwner }, given);
   const nodes = config.nodes.flatMap(({ id: node, name }): readonly Advice[] => {
     const reasons = explained?.nodes.find((one) => one.node === name)?.reasons ?? [];
     // Where something else is against the node as well, its return would not help.
@@ -191,11 +190,8 @@ function running({ service, entry, input, explained }: Case, where: string): Fin
   const repair = partial.length > 0 ? [advise`${when}: ${picket('repair', id)}`] : [];
   const chosen =
     choice?.node === entry.owner
-      ? [
-          ...causeOf(choice.cause, choice.from, { entry, input }),
-          `${nameOf(choice.node, input)} was chosen: ${choice.rule}`,
-        ]
-      : [withoutCommands(entry.why)];
+      ? [...causeText(choice, { entry, input }), `${nameOf(choice.node, input)} was chosen: ${choice.rule}`]
+      : [entry.why];
   const { unsteady: failure } = entry;
   const restarted =
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
@@ -215,21 +211,15 @@ function isMember(node: number, { view }: WhyInput): boolean {
   return view?.members.some(({ id }) => id === node) === true;
 }
 
-const ORDERED = 'operator: ';
-/** What was to follow, at the end of a reason in the ledger. */
-const FOLLOWS = /; (?:to be started|frozen: .*|maintenance: .*)$/;
-
-/** Why the service needed a node; empty for one that had never been started. `from`: the node that it had before. */
-function causeOf(
-  cause: string,
-  from: number,
+/** Why the service needed a node; empty if it had never been started. */
+function causeText(
+  { cause, facts = legacy.cause(cause), from }: Pick<Choice, 'cause' | 'facts' | 'from'>,
   { entry, input }: Pick<Case, 'entry' | 'input'>,
 ): readonly string[] {
-  const why = withoutCommands(cause.replace(FOLLOWS, ''));
-  if (why === NOT_STARTED) return [];
-  if (why.startsWith(ORDERED)) return [`${operator(entry.told)}: ${why.slice(ORDERED.length)}`];
+  const { initial, command, summary = cause } = facts;
+  if (initial === true) return [];
+  if (command !== undefined) return [`${operator(entry.told)}: ${command}`];
   // A proof that its former node is off does not name that node.
   const before = nameOf(from, input);
-  const isNamed = from === 0 || why.split(/[ ,:;()]+/).includes(before);
-  return [isNamed ? why : `${before}, where it ran: ${why}`];
+  return [from === 0 || mentions(summary, before) ? summary : `${before}, where it ran: ${summary}`];
 }

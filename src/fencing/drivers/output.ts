@@ -42,7 +42,10 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
     /not found or was not executable|ool not found|Cannot run command/,
     'a program that the agent calls is not installed: picket check names its package',
   ],
-  [/certificate is not trusted/, 'ssl_insecure="1" accepts the one that a controller makes for itself'],
+  [
+    /certificate is not trusted|CERTIFICATE_VERIFY_FAILED/,
+    'ssl_insecure="1" accepts the one that a controller makes for itself',
+  ],
 ];
 
 /**
@@ -90,10 +93,10 @@ export function lastOutput(
     meaningfulLines(output.stderr).at(-1) ??
     meaningfulLines(output.stdout).at(-1) ??
     '';
-  const said = MEANINGS.find(([pattern]) => pattern.test(line))?.[1] ?? withoutInnards(line);
+  const meaning = MEANINGS.find(([pattern]) => pattern.test(line))?.[1];
   // Redacted before it is cut: half a password is still a secret.
-  const clean = oneLine(redact(said, attributes)).slice(0, LONGEST_LINE);
-  const hint = HINTS.find(([pattern]) => pattern.test(clean))?.[1];
+  const clean = oneLine(redact(meaning ?? withoutInnards(line), attributes)).slice(0, LONGEST_LINE);
+  const hint = meaning === undefined ? HINTS.find(([pattern]) => pattern.test(line))?.[1] : undefined;
   return hint === undefined ? clean : `${clean} (${hint})`;
 }
 

@@ -1,6 +1,6 @@
 /** What decided where a service was started, kept in the ledger for whoever asks at night. Pure. */
 import type { Choice } from '#src/resources/service-entry.ts';
-import { CRITERIA, type NodeRank } from './placement.ts';
+import { CRITERIA, type NodeRank, summaries } from './placement.ts';
 
 /** Records stay small in clusters with many nodes and long reasons. */
 const MOST_OTHERS = 3;
@@ -11,9 +11,9 @@ export function choiceOf(ranks: readonly NodeRank[], node: number): Pick<Choice,
   const others = ranks.filter((rank) => rank.node !== node);
   return {
     rule: ruleOf(ranks, node),
-    others: others.slice(0, MOST_OTHERS).map(({ node: id, eligible, reasons }) => {
-      return { node: id, able: eligible, why: shortened(reasons.join('; ')) };
-    }),
+    others: others
+      .slice(0, MOST_OTHERS)
+      .map((rank) => ({ node: rank.node, able: rank.eligible, why: shortened(summaries(rank).join('; ')) })),
   };
 }
 

@@ -2,8 +2,9 @@
  * Decides how long a node is passed over after a service failed on it: first the other nodes are tried, and when none
  * is left the same node again, after pauses that grow, so that no service is lost to a hiccup.
  */
+import { legacy } from '#src/conditions/legacy.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 
 /** How long a failure counts against a node when others could do, in ms. */
 export const FAILURE_TIMEOUT: Millis = 600_000;
@@ -11,13 +12,21 @@ export const FAILURE_TIMEOUT: Millis = 600_000;
 /** The pause after the first failure, in ms; doubled by each further one, never longer than the failure timeout. */
 const FIRST_PAUSE: Millis = 60_000;
 
-export interface FailureStanding {
-  readonly at: Millis;
-  readonly why: string;
+export interface FailureStanding extends Failure {
   /** Wall-clock ms from which the node may be tried again. */
   readonly retryAt: Millis;
   /** Still within the failure timeout: other nodes go first. */
   readonly recent: boolean;
+}
+
+/** The reason of a failure, with a prefix if the start failed. */
+export function failureReason({ why, atStart }: Failure): string {
+  return atStart === true ? `start: ${why}` : why;
+}
+
+/** The reason of a failure without that prefix. */
+export function failureSummary({ why, atStart }: Failure): string {
+  return atStart === true ? why : legacy.withoutStart(why);
 }
 
 /** Kind of move to the node. Failed migrations count against `live` only. */
@@ -42,7 +51,7 @@ export function failureStanding(
   const pause = last.worthATry === true ? 0 : Math.min(FIRST_PAUSE * 2 ** (there.length - 1), failureTimeout);
   if (now < last.at - pause) return undefined;
   const retryAt = last.at + pause;
-  return { at: last.at, why: last.why, retryAt, recent: now < last.at + failureTimeout };
+  return { ...last, retryAt, recent: now < last.at + failureTimeout };
 }
 
 /**

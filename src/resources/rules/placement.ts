@@ -1,8 +1,17 @@
 /** Ranks the nodes for one service, with reasons in words: for the coordinator that places it, and people who ask. */
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { FAILURE_TIMEOUT, type FailureStanding, failureStanding, type Way } from './failed-starts.ts';
+import {
+  FAILURE_TIMEOUT,
+  type FailureStanding,
+  failureReason,
+  failureStanding,
+  failureSummary,
+  type Way,
+} from './failed-starts.ts';
 import type { Objection, Obstacle } from './relations.ts';
 
 export interface PlacementNode {
@@ -12,6 +21,8 @@ export interface PlacementNode {
   readonly member: boolean;
   /** Why the node can't take the service now: "lost: being fenced", "no agent for type vm on this version". */
   readonly notReady?: string | undefined;
+  /** Whether the reason in `notReady` is the node's standby. */
+  readonly standby?: boolean;
   /** Whether `notReady` will soon pass by itself. */
   readonly passing?: boolean;
   /** Sum of the weights of the services that the node owns or starts. */
@@ -52,6 +63,10 @@ export interface NodeRank {
   readonly eligible: boolean;
   /** Why the node is not eligible; for an eligible one, what speaks for or against it. In words. */
   readonly reasons: readonly string[];
+  /** Empty for an eligible node. */
+  readonly objections: readonly Objection[];
+  /** Whether the node's standby is the only objection. */
+  readonly keptByStandby: boolean;
   /** Place in the failover domain, lower is better: the priority, 0 without order, OUTSIDE_DOMAIN for other nodes. */
   readonly preference: number;
   /** Whether the node is the service's target, set by an operator or by failback. */
@@ -106,6 +121,11 @@ export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   });
 }
 
+/** The reasons in their short form, without commands. */
+export function summaries({ eligible, reasons, objections }: NodeRank): readonly string[] {
+  return eligible ? reasons : objections.map(({ words, summary }) => summary ?? words);
+}
+
 /** One line for each node, in the order of the ranking. */
 export function explain(ranks: readonly NodeRank[]): string[] {
   return ranks.map(({ name, eligible, reasons }) => {
@@ -117,8 +137,8 @@ export function explain(ranks: readonly NodeRank[]): string[] {
 /** The same in one text, in which nodes with the same against them stand together. */
 export function explainTogether(ranks: readonly NodeRank[]): string {
   // A start that failed on one node after the other failed for one reason, a few seconds apart.
-  const same = Map.groupBy(ranks, ({ eligible, reasons }) =>
-    [eligible, ...reasons].join('\n').replaceAll(/\d+ \w+ ago/g, ''),
+  const same = Map.groupBy(ranks, ({ eligible, reasons, objections }) =>
+    (eligible ? reasons : objections.map(({ words, identity }) => identity ?? words)).join('\n'),
   );
   return [...same.values()]
     .flatMap((alike) => {
@@ -150,6 +170,8 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
     get reasons() {
       return eligible ? remarks(node, input, { domain, failure, around }) : against.map(({ words }) => words);
     },
+    objections: against,
+    keptByStandby: node.standby === true && against.length === 1 && against[0]?.kind !== 'only',
     preference,
     asked: entry.target === node.id,
     lastResort,
@@ -185,7 +207,7 @@ function remarks(
 ): readonly string[] {
   const said = [
     entry.target === node.id && entry.targetBy === 'operator' ? 'asked for by an operator' : '',
-    failure?.recent === true ? `last resort: ${failureText(failure, now)}` : '',
+    failure?.recent === true ? `last resort: ${failureText(failure, now, failureReason)}` : '',
     avoid === node.id ? 'to be left' : '',
     around.company === 0 ? '' : 'not empty',
     around.strands === 0 ? '' : `${around.strands} kept together with it can't follow`,
@@ -206,22 +228,32 @@ function ownObjections(
   const isOutside = domain?.restricted === true && preferenceOf(node.id, domain) === OUTSIDE_DOMAIN;
   const isReady = node.member && node.notReady === undefined;
   if (isReady && !isOutside && service.only === undefined && failure === undefined) return NONE;
+  if (service.only !== undefined && service.only !== node.id)
+    return [{ kind: 'only', words: 'this instance belongs to another node', passing: false }];
   const found: Objection[] = [];
-  const against = (kind: Obstacle, words: string): void => void found.push({ kind, words, passing: false });
-  if (service.only !== undefined && service.only !== node.id) {
-    against('only', 'this instance belongs to another node');
-    return found;
+  if (!isReady) {
+    const summary = node.notReady ?? 'not a member';
+    const words =
+      node.standby === true ? `${summary} (${commandLine(picket('online', node.name))})` : summary;
+    found.push({
+      kind: node.member ? 'ready' : 'member',
+      words,
+      summary,
+      passing: node.member && node.passing === true,
+    });
   }
-  if (!node.member) against('member', node.notReady ?? 'not a member');
-  else if (node.notReady !== undefined)
-    found.push({ kind: 'ready', words: node.notReady, passing: node.passing === true });
-  if (isOutside) against('domain', `not in restricted failover domain ${domain.name}`);
-  if (failure !== undefined && now < failure.retryAt) against('failed', failureText(failure, now));
+  if (isOutside)
+    found.push({ kind: 'domain', words: `not in restricted failover domain ${domain.name}`, passing: false });
+  if (failure !== undefined && now < failure.retryAt) {
+    const words = failureText(failure, now, failureReason);
+    const summary = failureText(failure, now, failureSummary);
+    found.push({ kind: 'failed', words, summary, identity: failureReason(failure), passing: false });
+  }
   return found;
 }
 
-function failureText(failure: FailureStanding | undefined, now: Millis): string {
-  return failure === undefined ? '' : `failed here ${ago(now - failure.at)} ago: ${failure.why}`;
+function failureText(failure: FailureStanding, now: Millis, reason: typeof failureReason): string {
+  return `failed here ${ago(now - failure.at)} ago: ${reason(failure)}`;
 }
 
 function loadText({ load, services = load }: PlacementNode): string {

@@ -23,6 +23,10 @@ export type Obstacle =
 export interface Objection {
   readonly kind: Obstacle;
   readonly words: string;
+  /** The short form for `picket why`, if it differs. */
+  readonly summary?: string;
+  /** Identifies the objection across nodes if its text contains a time. */
+  readonly identity?: string;
   /** Whether the objection will soon pass by itself, because an operation is in progress. */
   readonly passing: boolean;
 }

@@ -15,7 +15,7 @@ import type { Order, ServiceEvent, StepContext, StepResult } from './service-eve
 import { order, orderThere, serviceSetup, set } from './service-guards.ts';
 import { contradiction, UNTOUCHED } from './service-record.ts';
 import * as update from './service-updates.ts';
-import { type Context, withWord } from './service-updates.ts';
+import { type Context, withCause, withWord } from './service-updates.ts';
 
 /** The owner is proven not to run the service any more: `after` says what follows. */
 const released = [
@@ -325,7 +325,11 @@ export function step(entry: ServiceEntry, event: ServiceEvent, by: StepContext):
   if (after === before) return { entry: sound, orders: [], accepted: false, refusal: undefined };
   const next: ServiceState = after.value;
   return {
-    entry: asEntry(next, withWord(after.context, event, by.now), next === state ? sound.since : by.now),
+    entry: asEntry(
+      next,
+      withWord(withCause(context, after.context), event, by.now),
+      next === state ? sound.since : by.now,
+    ),
     orders: actions.filter((action) => action.type === 'order').map((action) => action.params as Order),
     accepted: true,
     refusal: undefined,
@@ -344,11 +348,12 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
   const parts = runs && partial !== undefined ? { partial } : {};
   const series = unsteady === undefined ? {} : { unsteady };
-  const { paused, choice, stoppedFor, frozenBy, told } = context;
+  const { paused, choice, stoppedFor, cause, frozenBy, told } = context;
   const origin = {
     ...(paused !== undefined && state === 'error' && { paused }),
     ...(choice !== undefined && choice.node === owner && { choice }),
     ...(stoppedFor !== undefined && owner === 0 && { stoppedFor }),
+    ...(cause !== undefined && (owner === 0 || after !== undefined) && { cause }),
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
   };

@@ -1,4 +1,6 @@
 /** Checks on one ledger entry of a service: its initial value, whether it waits for a node, whether it is sound. */
+import { legacy } from '#src/conditions/legacy.ts';
+import type { Cause } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -15,17 +17,27 @@ export const UNTOUCHED: Omit<ServiceEntry, 'state' | 'since' | 'why'> = {
   failedOn: [],
 };
 
-/** Reason of a service that nothing has happened to. */
-export const NOT_STARTED = 'not started yet';
-
 /** The entry of a service that the ledger has never held, at `now` (wall-clock ms). */
-export function newEntry(service: ServiceConfig, now: Millis): ServiceEntry {
-  return {
-    state: service.autostart ? 'stopped' : 'disabled',
-    ...UNTOUCHED,
-    since: now,
-    why: service.autostart ? NOT_STARTED : 'autostart is off: waits for an operator to enable it',
-  };
+export function newEntry({ autostart }: ServiceConfig, now: Millis): ServiceEntry {
+  const why = autostart ? 'not started yet' : 'autostart is off: waits for an operator to enable it';
+  const cause = { of: why, initial: true } as const;
+  return { state: autostart ? 'stopped' : 'disabled', ...UNTOUCHED, cause, since: now, why };
+}
+
+/** The fields of an entry that record an operator's command as its reason. */
+export function byOperator(command: string): Pick<ServiceEntry, 'why' | 'cause'> {
+  const why = `operator: ${command}`;
+  return { why, cause: { of: why, command } };
+}
+
+/** Why a service without a node needs one, as text and as data. */
+export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
+  readonly cause: string;
+  readonly facts: Cause;
+} {
+  const cause = entry.stoppedFor ?? entry.why;
+  const { of, ...facts } = entry.cause ?? { of: undefined };
+  return { cause, facts: of === cause ? facts : legacy.cause(cause) };
 }
 
 /** Whether an operator has disabled or stopped the service, and only `enable` starts it again. */

@@ -7,8 +7,9 @@ import type { Millis } from '#src/host/ports.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 import { anotherFailure } from '#src/resources/unsteady.ts';
+import { failureReason } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
-import { pausedOn } from './service-record.ts';
+import { byOperator, causeOf, pausedOn } from './service-record.ts';
 
 /** The entry without its state, which the machine itself holds. */
 export type Context = Omit<ServiceEntry, 'state'>;
@@ -31,6 +32,13 @@ export function withWord(entry: Context, event: ServiceEvent, now: Millis): Cont
   return { ...entry, told: { ...said, verb: event.type } };
 }
 
+/** Keeps the `cause` that describes the new reason. A reason that a released version wrote stays without one. */
+export function withCause(before: Context, after: Context): Context {
+  const of = after.stoppedFor ?? after.why;
+  const plain = of === (before.stoppedFor ?? before.why) ? undefined : { of };
+  return { ...after, cause: [after.cause, before.cause].find((cause) => cause?.of === of) ?? plain };
+}
+
 export function placed(entry: Context, event: EventOf<'start'>): Patch {
   const wished = entry.target === event.node;
   return {
@@ -43,7 +51,7 @@ export function placed(entry: Context, event: EventOf<'start'>): Patch {
       node: event.node,
       at: event.by.now,
       from: entry.lastOwner,
-      cause: entry.stoppedFor ?? entry.why,
+      ...causeOf(entry),
       ...event.choice,
     },
     why: event.why,
@@ -186,7 +194,7 @@ export function startFailed(entry: Context, event: EventOf<'start-failed'>): Pat
     after: 'next-node',
     target: 0,
     targetBy: undefined,
-    failedOn: withFailure(entry.failedOn, event, event.node, `start: ${event.reason}`),
+    failedOn: withFailure(entry.failedOn, event, event.node, event.reason, { atStart: true }),
     why: `start failed on ${name(event, event.node)}: ${event.reason}; stopping it there`,
   };
 }
@@ -198,7 +206,7 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
   const { after, restarts } = choice;
   // After a steady run here, failures on other nodes are old: those nodes are worth another try.
   const elsewhere = unsteady.count === 1 ? worthATry(entry.failedOn, event.node) : entry.failedOn;
-  const mayReturn = choice.mayReturn === true;
+  const mayReturn = choice.mayReturn === true ? ({ worthATry: true } as const) : {};
   const failed = withFailure(elsewhere, event, event.node, event.reason, mayReturn);
   return {
     after,
@@ -234,6 +242,9 @@ export function released(
 ): Patch {
   // A stop follows a failure on the owner; every other event means that the owner itself is gone or has restarted.
   const failedOn = event.type === 'stopped' ? entry.failedOn : worthATry(entry.failedOn, entry.owner);
+  const [detail, consequence] = whatFollows(entry, event);
+  const summary = `${proof(event)}${detail}`;
+  const why = `${summary}${consequence}`;
   return {
     owner: 0,
     lastOwner: entry.owner,
@@ -241,7 +252,8 @@ export function released(
     failedOn,
     held: entry.after === 'stop',
     stoppedFor: event.type === 'stopped' ? entry.why : undefined,
-    why: `${proof(event)}${whatFollows(entry, event)}`,
+    cause: { of: why, summary },
+    why,
   };
 }
 
@@ -304,7 +316,6 @@ function pauseNote(node: string): string {
 export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'relocate'>): Patch {
   const target = 'target' in event ? event.target : 0;
   const byPicket = event.type === 'relocate' && event.why !== undefined;
-  const why = byPicket ? event.why : `operator: ${event.type}`;
   const targetBy = target === 0 ? undefined : byPicket ? ('picket' as const) : ('operator' as const);
   return {
     target,
@@ -314,7 +325,7 @@ export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'reloc
     failedOn: [],
     unsteady: undefined,
     stoppedFor: undefined,
-    why,
+    ...(byPicket ? { why: event.why } : byOperator(event.type)),
   };
 }
 
@@ -322,7 +333,7 @@ export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'reloc
 export function stopFor(entry: Context, event: EventOf<'disable' | 'stop' | 'restart' | 'relocate'>): Patch {
   const move = event.type === 'restart' || event.type === 'relocate';
   const after = entry.after === 'disable' && !move ? 'disable' : event.type;
-  return { ...(move ? enabled(entry, event) : { target: 0, why: `operator: ${event.type}` }), after };
+  return { ...(move ? enabled(entry, event) : { target: 0, ...byOperator(event.type) }), after };
 }
 
 /** The service runs nowhere any more, as the members found or an operator confirms. */
@@ -337,11 +348,11 @@ export function cleanedUp(entry: Context): Patch {
 }
 
 export function disabled(): Patch {
-  return { held: false, target: 0, after: undefined, unsteady: undefined, why: 'operator: disable' };
+  return { held: false, target: 0, after: undefined, unsteady: undefined, ...byOperator('disable') };
 }
 
 export function heldBack(): Patch {
-  return { held: true, target: 0, unsteady: undefined, why: 'operator: stop' };
+  return { held: true, target: 0, unsteady: undefined, ...byOperator('stop') };
 }
 
 export function triedAgain({ held, why, unsteady }: Context, event: EventOf<'changed'>): Patch {
@@ -355,7 +366,7 @@ export function frozen(): Patch {
 
 export function thawed(entry: Context): Patch {
   const after = entry.after === 'look' ? undefined : entry.after;
-  return { frozen: false, after, why: entry.frozen ? 'operator: thaw' : entry.why };
+  return { frozen: false, after, ...(entry.frozen && byOperator('thaw')) };
 }
 
 function worksOn(entry: Context, node: number): Patch {
@@ -367,11 +378,11 @@ function withFailure(
   event: MachineEvent,
   node: number,
   why: string,
-  mayReturn = false,
+  flags: Pick<Failure, 'atStart' | 'worthATry'> = {},
 ): readonly Failure[] {
   const there = failures.filter((failure) => failure.node === node);
   const elsewhere = failures.filter((failure) => failure.node !== node);
-  const failure = { node, at: event.by.now, why, ...(mayReturn && ({ worthATry: true } as const)) };
+  const failure = { node, at: event.by.now, why, ...flags };
   return [...elsewhere, ...there.slice(1 - FAILURES_KEPT), failure];
 }
 
@@ -394,16 +405,15 @@ function died(event: EventOf<'migrated'>): string {
   return event.reason === '' ? words : `${words} (${event.reason})`;
 }
 
-function whatFollows(entry: Context, event: MachineEvent): string {
-  if (entry.after === 'disable') return '; disabled';
-  if (entry.after === 'stop') return ' by an operator';
+function whatFollows(entry: Context, event: MachineEvent): readonly [detail: string, consequence: string] {
+  if (entry.after === 'disable') return ['; disabled', ''];
+  if (entry.after === 'stop') return [' by an operator', ''];
   if (entry.frozen) {
-    if (event.by.maintenance === true) return '; maintenance: not started anywhere before that ends';
-    return `; frozen: not started anywhere until thawed (picket thaw ${event.by.service.id})`;
+    if (event.by.maintenance === true) return ['', '; maintenance: not started anywhere before that ends'];
+    return ['', `; frozen: not started anywhere until thawed (picket thaw ${event.by.service.id})`];
   }
-  const failure = entry.failedOn.at(-1);
-  const failedHere = failure !== undefined && failure.node === entry.owner ? ` (failed: ${failure.why})` : '';
-  return `${failedHere}; to be started`;
+  const last = entry.failedOn.at(-1);
+  return [last?.node === entry.owner ? ` (failed: ${failureReason(last)})` : '', '; to be started'];
 }
 
 function twice(names: readonly string[]): string {

@@ -5,6 +5,7 @@
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceEvent, StepContext, StepResult } from './service-events.ts';
 import { step } from './service-machine.ts';
+import { byOperator } from './service-record.ts';
 
 /** As {@link step}, but a service is held as if frozen while `by.maintenance` is set. */
 export function stepOrHold(entry: ServiceEntry, event: ServiceEvent, by: StepContext): StepResult {
@@ -12,7 +13,7 @@ export function stepOrHold(entry: ServiceEntry, event: ServiceEvent, by: StepCon
     return step(entry, event, by);
   if (event.type === 'thaw') {
     // Actions that follow a thaw wait for the end of the maintenance.
-    const thawed = entry.frozen ? { ...entry, frozen: false, why: 'operator: thaw' } : entry;
+    const thawed = entry.frozen ? { ...entry, frozen: false, ...byOperator('thaw') } : entry;
     return { entry: thawed, orders: [], accepted: true, refusal: undefined };
   }
   const held = entry.frozen ? entry : { ...entry, frozen: true };

@@ -36,6 +36,7 @@ async function bed(notify: (folder: string) => NotifyConfig, isCoordinator = tru
     nodeName: 'node1',
     config: () => config,
     isCoordinator: () => isCoordinator,
+    conditions: () => [],
     events,
     emit: (event) => events.emit(event),
     ports: { clock, commands: createCommands(), webhooks: createWebhooks() },
@@ -114,16 +115,18 @@ test('a program gets the event on its standard input and in its environment, and
   events.emit(LOST, 'cluster');
   const [line = ''] = await fileHas(`${folder}/in`, 1);
   expect(JSON.parse(line)).toMatchObject({ cluster: 'sim', teller: 'node1', dropped: 0, event: LOST });
-  const env = await fileHas(`${folder}/env`, 11);
+  const env = await fileHas(`${folder}/env`, 13);
   expect(env.filter((one) => !one.startsWith('PICKET_TIME=') && !one.startsWith('PATH='))).toEqual([
     'LC_ALL=C',
     'PICKET_CLUSTER=sim',
+    'PICKET_CONDITIONS=',
     'PICKET_DROPPED=0',
     'PICKET_EVENT=node.lost',
     'PICKET_FAILOVER=8-2',
     'PICKET_MESSAGE=node2 is lost: vanished',
     'PICKET_NODE=node2',
     'PICKET_SERVICE=',
+    'PICKET_SEVERITY=warning',
     'PICKET_TELLER=node1',
   ]);
   expect(await lines(`${folder}/in`)).toHaveLength(1);

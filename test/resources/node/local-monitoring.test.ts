@@ -36,7 +36,7 @@ it('a program that dies is reported at once, once, with the reason', async () =>
       type: 'failed',
       service: WEB,
       resource: 'process:two',
-      reason: expect.stringMatching(/^not running: the program \(pid \d+\) ended, signal SIGKILL$/),
+      reason: expect.stringMatching(/^not running: the program ended, signal SIGKILL$/),
     },
   ]);
   expect(daemon.localState(WEB)).toBe('may-run');

@@ -46,7 +46,7 @@ describe('starting', () => {
     const { entry: now, said } = play(entry('stopped'), [start(1), startFailed(1), stopped(1)]);
     expect(said).toEqual(['start on 1', 'stop on 1']);
     expect(now).toMatchObject({ state: 'stopped', owner: 0, lastOwner: 1 });
-    expect(now.failedOn).toEqual([{ node: 1, at: NOW + 2000, why: 'start: exit code 1' }]);
+    expect(now.failedOn).toEqual([{ node: 1, at: NOW + 2000, why: 'exit code 1', atStart: true }]);
     expect(now.why).toBe('stopped on node 1 (failed: start: exit code 1); to be started');
     expect(wantsStart(now)).toBe(true);
   });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
+import { causeOf, newEntry } from '#src/resources/rules/service-record.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { serviceConfig } from '#src/sim/cluster-config.ts';
@@ -50,4 +51,21 @@ test('why it was stopped outlives the stop, until it has a node again', () => {
   const started = after(stopped, { type: 'start', node: 2, why: 'chosen', choice });
   expect(started.choice).toEqual({ ...choice, node: 2, at: 5_000, from: 1, cause: 'node1 is in standby' });
   expect(started).not.toHaveProperty('stoppedFor');
+});
+
+test("the operator's command is recorded as data until the next node is chosen", () => {
+  const stopped = after(after(OLD, { type: 'relocate', target: 0 }), { type: 'stopped', node: 1 });
+  expect(causeOf(stopped).facts).toEqual({ command: 'relocate' });
+  const choice = { rule: 'the least load', others: [] };
+  const starting = after(stopped, { type: 'start', node: 2, why: 'chosen', choice });
+  expect(starting.choice?.facts).toEqual({ command: 'relocate' });
+  expect(starting).not.toHaveProperty('cause');
+});
+
+test('a cause is ignored after a released coordinator has replaced its text', () => {
+  const initial = newEntry(BY.service, 0);
+  expect(causeOf(initial).facts).toEqual({ initial: true });
+  expect(causeOf({ ...initial, why: 'operator: enable' }).facts).toEqual({ command: 'enable' });
+  const why = 'fenced by node1; frozen: not started anywhere until thawed (picket thaw service:web)';
+  expect(causeOf({ ...initial, why }).facts).toEqual({ summary: 'fenced by node1' });
 });
