@@ -36,7 +36,7 @@ const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'watchdog.failed': ['watchdog.not-armed'],
   'watchdog.starving': ['watchdog.expiring'],
   'witness.silent': ['witness.unreachable'],
-} satisfies Partial<Record<EventName, unknown>>;
+} satisfies Partial<Record<EventName, readonly Code[]>>;
 
 export function codesOf({ name }: ClusterEvent): readonly string[] {
   return REPORTS[name] ?? (isCode(name) ? [name] : []);

@@ -23,9 +23,10 @@ import { condition, textFields } from '#src/conditions/catalog.ts';
 import { wayBack } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -45,7 +46,9 @@ import { restartsField } from './unsteady.ts';
 import { unstoredWarnings } from './unstored.ts';
 import { toldByOthers } from './warnings.ts';
 
-export interface StatusInput extends StartUpInput {
+export interface StatusInput
+  extends StartUpInput,
+    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'configFile'> {
   readonly version: string;
   readonly configDigest?: string;
   readonly leaving: boolean;
@@ -54,17 +57,10 @@ export interface StatusInput extends StartUpInput {
   readonly quorum: { readonly quorate: boolean; readonly reason: string };
   /** Links that this node can't use yet, and why. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** Why a service is not placed, from the coordinator; undefined on other members. */
-  readonly unplaced: (service: string) => string | undefined;
-  /** Next start of a service that has failed on every node, from the coordinator: when and where. */
-  readonly nextTry?: ServiceWaitsInput['nextTry'];
-  readonly keptByStandby?: ServiceWaitsInput['keptByStandby'];
   /** Progress of a migration that began at `since` (wall-clock ms); undefined while that is not known. */
   readonly progress?: (service: string, since: Millis) => MigrationProgressStatus | undefined;
   /** Longest time that the migration of a service may take, ms; undefined when it can't migrate. */
   readonly longest?: (service: ServiceConfig) => Millis | undefined;
-  /** Why the stop of a service waits, from the coordinator; undefined on other members. */
-  readonly stopWaits?: ((service: string) => string | undefined) | undefined;
   /** Nodes whose daemon restarts; wall-clock ms. */
   readonly holds?: readonly { readonly node: NodeId; readonly since: Millis; readonly until: Millis }[];
   /** Time since when this node doubts its view, wall-clock ms. */
@@ -280,7 +276,7 @@ function showService(id: string, input: StatusInput): ServiceStatus {
   const service = config.services.find((one) => one.id === id);
   const entry = serviceEntry(ledger, id) ?? (service && newEntry(service, now));
   if (entry === undefined) throw new Error(`no service ${id}`);
-  const why = serviceWhy(id, entry, { service, ledger, nodes: config.nodes });
+  const why = serviceWhy(id, entry, service?.depend ?? [], input);
   return {
     id,
     state: ledger.has(id) ? stateShown(entry) : 'uninitialized',
@@ -353,37 +349,18 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   const isLost = lostAmong(config.nodes, ledger).length > 0;
   if (view === undefined || isLost || directiveReason(ledger) !== '') return [];
   const members = view.members.map(({ id }) => id);
-  const { unplaced, nextTry, keptByStandby, stopWaits, now } = input;
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);
   const coordinator = view.epoch.proposer;
   const elsewhere = coordinator === input.self ? undefined : nameOf(config, coordinator);
-  return serviceWaits({
-    config,
-    members,
-    elsewhere,
-    now,
-    entry,
-    unplaced,
-    nextTry,
-    keptByStandby,
-    stopWaits,
-    configFile: input.configFile,
-  });
+  return serviceWaits({ ...input, members, elsewhere, entry });
 }
 
 function nameOf(config: ClusterConfig, id: NodeId): string {
-  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  return nameOfNode(config.nodes, id);
 }
 
 /** Health checks of a node, and `unfence`. Absent without these in cluster.xml, and for a node that is no member. */
-export function healthField(
-  {
-    config,
-    ledger,
-    view,
-  }: { readonly config: ClusterConfig; readonly ledger: Ledger; readonly view: View | undefined },
-  node: NodeId,
-): Pick<NodeStatus, 'health'> {
+function healthField({ config, ledger, view }: StatusInput, node: NodeId): Pick<NodeStatus, 'health'> {
   const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
   const names: (readonly [name: string, key: string])[] = config.health.map(({ name }) => [name, name]);
   if (config.nodes.some(({ id, unfence }) => id === node && unfence !== undefined))
@@ -399,18 +376,7 @@ export function healthField(
 }
 
 /** Watchdog of a node as status shows it: this node's own state, or the terms that another one has published. Pure. */
-export function watchdogField(
-  {
-    self,
-    ledger,
-    watchdog,
-  }: {
-    readonly self: NodeId;
-    readonly ledger: Ledger;
-    readonly watchdog?: WatchdogStatus | undefined;
-  },
-  node: NodeId,
-): Pick<NodeStatus, 'watchdog'> {
+function watchdogField({ self, ledger, watchdog }: StatusInput, node: NodeId): Pick<NodeStatus, 'watchdog'> {
   if (node === self) return watchdog === undefined ? {} : { watchdog };
   const terms = watchdogTerms(ledger, node);
   // Terms of an earlier boot are about a watchdog that ended with it.

@@ -32,7 +32,7 @@ export interface ServiceWaitsInput {
   /** Nodes that could take the service if they were not in standby, from the coordinator. */
   readonly keptByStandby?: ((service: string) => readonly string[]) | undefined;
   /** Why the stop, or the restart in place, of a service waits, from the coordinator. */
-  readonly stopWaits: ((service: string) => string | undefined) | undefined;
+  readonly stopWaits?: ((service: string) => string | undefined) | undefined;
   /** Path of cluster.xml on this node. */
   readonly configFile?: string | undefined;
 }

@@ -5,39 +5,29 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-/**
- * `service`: undefined for one that is no longer in cluster.xml. The way back of a service that is as somebody wants it is no step:
- * nothing is to be done.
- */
+/** The command that enables a disabled service is not a step, because the service is in the state that the operator chose. */
 export function serviceWhy(
   id: string,
   entry: ServiceEntry,
-  {
-    service,
-    ledger,
-    nodes,
-  }: {
-    readonly service: ServiceConfig | undefined;
-    readonly ledger: Ledger;
-    readonly nodes: readonly NodeConfig[];
-  },
+  depend: readonly string[],
+  { ledger, config }: { readonly ledger: Ledger; readonly config: ClusterConfig },
 ): ReturnType<typeof whyOf> {
   const off = turnedOff(entry);
   if (off !== undefined)
     return { text: `${off}; to start it: ${commandLine(picket('enable', id))}`, steps: [] };
-  const below = entry.state === 'stopped' ? (service?.depend ?? []) : [];
+  const below = entry.state === 'stopped' ? depend : [];
   for (const other of below) {
     const its = serviceEntry(ledger, other);
     if (its === undefined || !needsEnable(its)) continue;
     const off = turnedOff(its) ?? its.state;
     return { text: `needs ${other}, which is ${off}: ${commandLine(picket('enable', other))}`, steps: [] };
   }
-  return whyOf(id, entry, nodes);
+  return whyOf(id, entry, config.nodes);
 }
 
 /** `disabled by root`; undefined unless an operator wants the service down, and is known to. */

@@ -13,6 +13,7 @@ import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
@@ -113,7 +114,7 @@ function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
 }
 
 function listOf(ids: readonly NodeId[], { config }: Pick<StartUpInput, 'config'>): readonly string[] {
-  return ids.map((id) => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`);
+  return ids.map((id) => nameOfNode(config.nodes, id));
 }
 
 function namesOf(ids: readonly NodeId[], input: Pick<StartUpInput, 'config'>): string {

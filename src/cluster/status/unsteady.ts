@@ -31,11 +31,9 @@ export function restartsField(
 export function unsteadyWords(
   { failedOn }: Pick<ServiceEntry, 'failedOn'>,
   { node, count, why }: Unsteady,
-  {
-    nodeName,
-    members,
-    last,
-  }: { readonly nodeName: Named; readonly members: readonly number[]; readonly last: string },
+  nodeName: Named,
+  members: readonly number[],
+  last = '',
 ): { readonly where: string; readonly why: string; readonly everywhere: boolean } {
   const failures = new Map([
     ...failedOn.map((failure) => [failure.node, failureSummary(failure)] as const),
@@ -70,7 +68,7 @@ export function unsteadyWait(
   const { node, last, since } = series;
   const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
-  const words = unsteadyWords(entry, series, { nodeName, members, last: ` ${seconds} s ago` });
+  const words = unsteadyWords(entry, series, nodeName, members, ` ${seconds} s ago`);
   // That it runs now promises no end: it has done so each time.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   // With its target the command is still right when the service has moved there by itself meanwhile.

@@ -73,7 +73,7 @@ function off({ service, entry, input }: Case, is: string, why: string): Finding 
 function unsteady({ service: { id }, entry, explained, input }: Case, series: Unsteady): Finding {
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
-  const { where, why, everywhere } = unsteadyWords(entry, series, { nodeName, members, last: '' });
+  const { where, why, everywhere } = unsteadyWords(entry, series, nodeName, members);
   const others = everywhere
     ? []
     : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);

@@ -55,9 +55,9 @@ export function createServiceIndex(
 ): ServiceIndex {
   const byId = new Map(services.map((service) => [service.id, service]));
   const turns = new Map(inStartOrder(services).map(({ id }, turn) => [id, turn]));
-  const instances = groupBy(services, ({ instanceOf }) => instanceOf);
-  const apart = groupBy(services, ({ keepApart }) => keepApart);
-  const together = groupBy(services, ({ keepTogether }) => keepTogether);
+  const instances = Map.groupBy(services, ({ instanceOf }) => instanceOf);
+  const apart = Map.groupBy(services, ({ keepApart }) => keepApart);
+  const together = Map.groupBy(services, ({ keepTogether }) => keepTogether);
   const dependents = dependentsOf(services, instances);
   const entries = new Map<string, ServiceEntry>();
   const waiting = new Set<ServiceConfig>();
@@ -146,24 +146,9 @@ export function inStartOrder(services: readonly ServiceConfig[]): readonly Servi
   return services.toSorted((a, b) => b.priority - a.priority || need(a) - need(b));
 }
 
-function groupBy(
-  services: readonly ServiceConfig[],
-  key: (service: ServiceConfig) => string | undefined,
-): ReadonlyMap<string, readonly ServiceConfig[]> {
-  const groups = new Map<string, ServiceConfig[]>();
-  for (const service of services) {
-    const name = key(service);
-    if (name === undefined) continue;
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [service]);
-    else group.push(service);
-  }
-  return groups;
-}
-
 function dependentsOf(
   services: readonly ServiceConfig[],
-  instances: ReadonlyMap<string, readonly ServiceConfig[]>,
+  instances: ReadonlyMap<string | undefined, readonly ServiceConfig[]>,
 ): ReadonlyMap<string, readonly ServiceConfig[]> {
   const found = new Map<string, ServiceConfig[]>();
   for (const service of services) {
