@@ -50,6 +50,8 @@ export interface Notifier {
 const LONGEST_QUEUE = 100;
 /** Pauses before a webhook is tried again: a failover often begins with a network that is down. */
 const PAUSES_MS: readonly Millis[] = [2_000, 10_000];
+/** An event can precede its ledger record, so its conditions are read only after this delay. */
+const SETTLE_MS: Millis = 250;
 
 interface Receiver {
   readonly config: NotifyConfig;
@@ -89,8 +91,8 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     receiver.busy = true;
     for (let event = receiver.queue.shift(); event !== undefined; event = receiver.queue.shift()) {
       const isProblem = codesOf(event).length > 0;
-      // An event is emitted in the middle of a change, so the status is read in a later turn.
-      if (isProblem) await pause(deps.ports.clock, 0);
+      const age = Math.max(0, deps.ports.clock.wall() - event.at);
+      if (isProblem && age < SETTLE_MS) await pause(deps.ports.clock, SETTLE_MS - age);
       if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
       const { dropped } = receiver;
       receiver.dropped = 0;

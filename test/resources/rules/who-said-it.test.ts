@@ -49,7 +49,14 @@ test('why it was stopped outlives the stop, until it has a node again', () => {
   expect(stopped.stoppedFor).toBe('node1 is in standby');
   const choice = { rule: 'it was to go there', others: [] };
   const started = after(stopped, { type: 'start', node: 2, why: 'chosen', choice });
-  expect(started.choice).toEqual({ ...choice, node: 2, at: 5_000, from: 1, cause: 'node1 is in standby' });
+  expect(started.choice).toEqual({
+    ...choice,
+    facts: {},
+    node: 2,
+    at: 5_000,
+    from: 1,
+    cause: 'node1 is in standby',
+  });
   expect(started).not.toHaveProperty('stoppedFor');
 });
 
