@@ -35,9 +35,10 @@ export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
   readonly cause: string;
   readonly facts: Cause;
 } {
-  const cause = entry.stoppedFor ?? entry.why;
-  const { of, ...facts } = entry.cause ?? { of: undefined };
-  return { cause, facts: of === cause ? facts : legacy.cause(cause) };
+  const text = entry.stoppedFor ?? entry.why;
+  const { of, ...stored } = entry.cause ?? { of: undefined };
+  const { summary = text, ...facts }: Cause = of === text ? stored : legacy.cause(text);
+  return { cause: summary, facts };
 }
 
 /** Whether an operator has disabled or stopped the service, and only `enable` starts it again. */

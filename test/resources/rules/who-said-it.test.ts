@@ -74,5 +74,5 @@ test('a cause is ignored after a released coordinator has replaced its text', ()
   expect(causeOf(initial).facts).toEqual({ initial: true });
   expect(causeOf({ ...initial, why: 'operator: enable' }).facts).toEqual({ command: 'enable' });
   const why = 'fenced by node1; frozen: not started anywhere until thawed (picket thaw service:web)';
-  expect(causeOf({ ...initial, why }).facts).toEqual({ summary: 'fenced by node1' });
+  expect(causeOf({ ...initial, why })).toEqual({ cause: 'fenced by node1', facts: {} });
 });
