@@ -30,7 +30,7 @@ function add(
   const current = { text: '<cluster config_version="1"><rm/></cluster>', digest: 'd' };
   const configManager = {
     localConfig: { current, reread: async () => ({ configuration: current }) },
-    diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], objections: [] }),
+    diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], errors: file, objections: [] }),
   };
   const agents = { types: ['vm'], find: () => ({ attributes: [] }) };
   return addGuestToCluster(
