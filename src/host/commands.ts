@@ -14,7 +14,6 @@ import type {
   LocalStream,
   Millis,
   ProcessId,
-  Program,
 } from './ports.ts';
 import { groupAlive, processAlive, signalGroup } from './process-table.ts';
 import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } from './spawn.ts';
@@ -161,11 +160,11 @@ function dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: stri
 }
 
 /** Runs programs that report line by line without an end, for Commands: never longer than this daemon lives. */
-function follow(program: Program, line: (text: string) => void, ended: (how: string) => void): Cancel {
+function follow(...[program, line, ended]: Parameters<Commands['follow']>): Cancel {
   let over = false;
   let stop: () => void = () => {};
 
-  async function run(): Promise<string> {
+  async function run(): Promise<Parameters<typeof ended>> {
     const output = openOutput();
     output.begin();
     try {
@@ -185,16 +184,17 @@ function follow(program: Program, line: (text: string) => void, ended: (how: str
       const exit = await child.exit;
       child.closeInput();
       const words = output.stderr.text().trim().split('\n').at(-1) ?? '';
-      return words === '' ? describeExit(exit) : `${describeExit(exit)}: ${words}`;
+      const how = words === '' ? describeExit(exit) : `${describeExit(exit)}: ${words}`;
+      return exit.kind === 'exited' && exit.code === 0 ? [how, words] : [how];
     } finally {
       output.close();
     }
   }
 
   void run()
-    .catch((error: unknown) => hostError(error, `start ${program.file}`).message)
-    .then((how) => {
-      if (!over) ended(how);
+    .catch((error: unknown): Parameters<typeof ended> => [hostError(error, `start ${program.file}`).message])
+    .then(([how, warning]) => {
+      if (!over) ended(how, warning);
     });
   return () => {
     over = true;

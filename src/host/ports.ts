@@ -169,9 +169,14 @@ export interface Commands {
   /**
    * Runs a program that reports without an end, in its own process group: `line` gets each line of its standard output.
    * It ends with this daemon, however that ends, or by the returned function. When it ends otherwise or can't start,
-   * `ended` is called once, with the reason in words, and never before this returns.
+   * `ended` is called once, with the reason in words, and never before this returns. After exit code 0, its `warning`
+   * is the last line of standard error, which may be empty.
    */
-  follow(program: Program, line: (text: string) => void, ended: (how: string) => void): Cancel;
+  follow(
+    program: Program,
+    line: (text: string) => void,
+    ended: (how: string, warning?: string) => void,
+  ): Cancel;
   /**
    * Connects to a service of this host at its socket. When the connection ends otherwise than by `end`, or nobody
    * listens there, `ended` is called once, with the reason in words, and never before this returns.

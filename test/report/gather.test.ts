@@ -140,7 +140,7 @@ test('a failover that only the file of failovers still has is told, and nothing 
   const part = await gatherAt(root, {
     run: async () => exited(''),
     follow: (_program, _line, ended) => {
-      queueMicrotask(() => ended('exit code 0'));
+      queueMicrotask(() => ended('exit code 0', ''));
       return () => {};
     },
   });
@@ -164,7 +164,7 @@ test('what a host can not give is named with the reason, and asked for once', as
         return exited('fine');
       },
       follow: (_program, _line, ended) => {
-        queueMicrotask(() => ended('exit code 0: No journal files were found.'));
+        queueMicrotask(() => ended('exit code 0', 'No journal files were found.'));
         return () => {};
       },
     },
@@ -189,7 +189,7 @@ test('of a long journal the newest lines are kept, and the part says so', async 
     run: async () => exited(''),
     follow: (_program, told, ended) => {
       for (let number = 0; number < 10_000; number++) told(`${line} ${number}`);
-      queueMicrotask(() => ended('exit code 0'));
+      queueMicrotask(() => ended('exit code 0', ''));
       return () => {};
     },
   });

@@ -77,14 +77,14 @@ export async function readJournal(
   if (left <= 0) return { file: undefined, gaps: [{ what: name, why: NO_TIME }] };
   const args = ['--no-pager', '--output=short-iso-precise', `--lines=${JOURNAL_LINES}`];
   args.push(`--since=@${Math.floor(from / 1000)}`, `--until=@${Math.ceil(to / 1000)}`, ...matches);
-  const { lines, dropped, how } = await newestLines(
+  const { lines, dropped, how, warning } = await newestLines(
     ports,
     { file: 'journalctl', args, env: ports.env },
     left,
   );
   const gaps: Gap[] = [];
-  const isFine = how === 'exit code 0' || (lines.length > 0 && how.startsWith('exit code 0'));
-  if (!isFine) gaps.push({ what: name, why: how.replace(/^exit code 0: /, '') });
+  const isFine = warning === '' || (warning !== undefined && lines.length > 0);
+  if (!isFine) gaps.push({ what: name, why: warning ?? how });
   else if (lines.length === 0) gaps.push({ what: name, why: 'the journal has nothing of it in this time' });
   if (dropped || lines.length >= JOURNAL_LINES)
     gaps.push({
@@ -100,6 +100,8 @@ interface Lines {
   readonly dropped: boolean;
   /** How the program ended, with its last words. */
   readonly how: string;
+  /** Undefined if the program failed. */
+  readonly warning: string | undefined;
 }
 
 /** Commands.run keeps 256 KiB, which is too little for a journal. */
@@ -112,9 +114,9 @@ function newestLines(
     const lines: string[] = [];
     let first = 0;
     let size = 0;
-    const done = (how: string): void => {
+    const done = (how: string, warning?: string): void => {
       stopClock();
-      resolve({ lines: lines.slice(first), dropped: first > 0, how });
+      resolve({ lines: lines.slice(first), dropped: first > 0, how, warning });
     };
     const stopClock = clock.after(timeout, () => {
       cancel();
