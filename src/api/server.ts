@@ -13,7 +13,7 @@ import { renderMetrics } from './metrics/metrics.ts';
 import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
 import { limitClients } from './places.ts';
-import { type Problem, ProblemError, problem } from './problem.ts';
+import { type Problem, ProblemError, problem, refuse } from './problem.ts';
 import { match, parseRequest, readBody } from './request.ts';
 
 export type ControlOptions = Served & ServerOptions;
@@ -72,7 +72,7 @@ export async function serveControl(options: ControlOptions): Promise<ControlServ
   const places = limitClients(server, MAX_CONNECTIONS, (socket) => {
     tell(socket, problem(503, `${MAX_CONNECTIONS} clients are being answered: try again in a second`));
   });
-  server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuse(error, socket));
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuseSocket(error, socket));
   const bound = await sockets.claim(socketPath);
   await listen(server, bound);
   try {
@@ -131,15 +131,14 @@ async function dispatch(
   const [pathname = '/', search = ''] = splitOnce(request.url ?? '/');
   const found = match(method, pathname);
   if (found.kind === 'none') {
-    throw new ProblemError(problem(404, `nothing is at ${pathname.slice(0, 100)}; see /v1/openapi.json`));
+    refuse(404, `nothing is at ${pathname.slice(0, 100)}; see /v1/openapi.json`);
   }
   if (found.kind === 'wrong-method') {
     response.setHeader('allow', found.allowed.join(', '));
-    throw new ProblemError(problem(405, `${pathname} takes ${found.allowed.join(' or ')}, not ${method}`));
+    refuse(405, `${pathname} takes ${found.allowed.join(' or ')}, not ${method}`);
   }
   const { route, path } = found;
-  if (options.access === 'read' && route.access !== 'everyone')
-    throw new ProblemError(problem(403, notHere(route)));
+  if (options.access === 'read' && route.access !== 'everyone') refuse(403, notHere(route));
   const fields = parseRequest(
     route,
     path,
@@ -150,9 +149,7 @@ async function dispatch(
   switch (route.name) {
     case 'stream': {
       if (streams.size >= MAX_STREAMS)
-        throw new ProblemError(
-          problem(503, `${MAX_STREAMS} clients follow the events already: end some of them`),
-        );
+        refuse(503, `${MAX_STREAMS} clients follow the events already: end some of them`);
       const after = (fields['after'] as number | undefined) ?? lastEventId(request);
       const end = streamEvents(response, control, options.clock, after);
       streams.add(end);
@@ -212,7 +209,7 @@ function send(response: ServerResponse, status: number, type: string, text: stri
 }
 
 /** Answers a request that isn't HTTP, or didn't arrive in time, on the bare socket, and closes that. */
-function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
+function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
     return;

@@ -1,5 +1,4 @@
 /** `picket guest list|add` and `picket doctor`: guests of all nodes, and what keeps them from running where. */
-import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -7,6 +6,7 @@ import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands
 import { oneLine } from '#src/config/harmless.ts';
 import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
+import { question } from './node-commands.ts';
 import { CliError } from './run.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { palette, print, printError, width } from './terminal.ts';
@@ -155,14 +155,7 @@ async function confirmed(yes: boolean): Promise<boolean> {
   if (yes) return true;
   if (!process.stdin.isTTY)
     throw new CliError('there is no terminal to ask at; --yes goes on without asking', 2);
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const { promise, resolve } = Promise.withResolvers<string>();
-  terminal.on('close', () => resolve(''));
-  terminal.question('Put this in force? [y/N] ', (answer) => {
-    resolve(answer);
-    terminal.close();
-  });
-  return /^y(?:es)?$/i.test((await promise).trim());
+  return /^y(?:es)?$/i.test((await question('Put this in force? [y/N] ')).trim());
 }
 
 // Guests and what was found about them as text.

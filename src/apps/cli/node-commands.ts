@@ -55,7 +55,7 @@ export async function askForName(node: string, { yes }: AskOptions, warning: str
   if (answer.trim() !== node) throw new CliError('nothing was done');
 }
 
-function question(text: string): Promise<string> {
+export function question(text: string): Promise<string> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   return new Promise((resolve) => {
     terminal.on('close', () => resolve(''));

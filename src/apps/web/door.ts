@@ -5,15 +5,15 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
+import type { SocketFiles } from '#src/api/server.ts';
 import type { Link } from '#src/api/web-links.ts';
 import { HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { Access } from './access.ts';
 
 export interface DoorOptions {
   readonly socketPath: string;
-  readonly sockets: {
+  readonly sockets: Pick<SocketFiles, 'publish'> & {
     claim(path: string, program: string): Promise<string>;
-    publish(bound: string, path: string, access: 'read' | 'write'): Promise<void>;
   };
   readonly access: Access;
   /** The page's address, without a token. */
