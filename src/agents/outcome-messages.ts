@@ -54,3 +54,7 @@ function explainExit(what: string, outcome: Exited): string {
 export function failed(reason: string): OperationResult {
   return { ok: false, reason, timedOut: false };
 }
+
+export function outOfTime(reason: string): OperationResult {
+  return { ok: false, reason, timedOut: true };
+}

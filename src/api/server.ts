@@ -221,7 +221,6 @@ function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   tell(socket, document);
 }
 
-/** Answers on the bare socket, and closes it. */
 function tell(socket: Duplex, document: Problem): void {
   const data = `${JSON.stringify(document)}\n`;
   const head = `HTTP/1.1 ${document.status} ${document.title}\r\nconnection: close\r\n`;

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AgentTiming } from '#src/agents/agent.ts';
-import { parseStatusJson } from '#src/agents/drbd/status-json.ts';
+import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { timingFromMetadata } from '#src/agents/ocf.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';

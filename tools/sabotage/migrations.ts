@@ -148,7 +148,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
     rules: ['S1', 'S2'],
     patches: [
       {
-        file: 'cluster/services/moved-externally.ts',
+        file: 'cluster/services/order-runner.ts',
         find: "if (look.state === 'running' || look.active) resolve(member);",
         replace: "if (look.active) resolve(member);",
       },

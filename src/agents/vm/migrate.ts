@@ -4,6 +4,8 @@
  * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the complete
  * guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
  */
+
+import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -16,7 +18,6 @@ import { type Guest, isHere, openGuest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { type Route, routesTo } from './migrate-command.ts';
 import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts';
-import { failed, outOfTime } from './results.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
 

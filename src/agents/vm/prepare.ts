@@ -1,6 +1,7 @@
 /** Checks, on the target of a migration, whether it can take the guest, before anything of the guest is touched. */
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
+import { failed } from '#src/agents/outcome-messages.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
@@ -8,7 +9,6 @@ import { findDefinition } from './definition.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { type Guest, lookPatiently, openGuest } from './guest.ts';
 import { removeHandoverNote, writeHandoverNote } from './handover-note.ts';
-import { failed } from './results.ts';
 import { guestSettings } from './settings.ts';
 
 const LIBVIRT_MS: Millis = 5_000;

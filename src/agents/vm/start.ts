@@ -1,4 +1,6 @@
 /** Starts a guest: nothing counts as started but a guest that libvirt calls running. */
+
+import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isActive } from '#src/libvirt/refusal.ts';
 import type { Operation, OperationResult } from '../agent.ts';
@@ -7,7 +9,6 @@ import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type Guest, lookPatiently, openGuest, type Sight } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
-import { failed, outOfTime } from './results.ts';
 import { restoreGuest } from './saved-guest.ts';
 import { guestSettings } from './settings.ts';
 import { runStatusProgram } from './status-program.ts';

@@ -1,10 +1,15 @@
 /** The `vm` type: a guest under libvirt, driven with virsh. */
 
-import { failedByHost } from '#src/agents/outcome-messages.ts';
-import type { Agent, AgentTiming, Operation } from '../agent.ts';
-import { durationOf } from '../attributes.ts';
+import type { Agent, AgentTiming, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
+import { durationOf } from '#src/agents/attributes.ts';
+import { failed, failedByHost } from '#src/agents/outcome-messages.ts';
+import type { Cancel } from '#src/host/ports.ts';
+import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
+import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
-import { controlGuest } from './control.ts';
+import { kindOf } from './domain-state.ts';
+import { connectionOf, openGuest, type Sight } from './guest.ts';
+import { removeHandoverNote } from './handover-note.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
@@ -12,7 +17,6 @@ import { prepareGuest } from './prepare.ts';
 import { SHUTDOWN_TIMEOUT_MS } from './settings.ts';
 import { startGuest } from './start.ts';
 import { DESTROY_MS, stopGuest } from './stop.ts';
-import { createGuestWatch } from './watch.ts';
 
 /** Additional time of a stop that saves the guest's memory to a disk. */
 const SAVE_MS = 600_000;
@@ -25,6 +29,8 @@ const TIMING: AgentTiming = {
     { depth: 10, interval: 30_000, timeout: 60_000 },
   ],
 };
+
+type WatchGuest = (operation: Operation, changed: Listener) => Cancel;
 
 /** An agent remembers who listens to which libvirt, and which guests run here; otherwise it has no state. */
 export function createVmAgent(): Agent {
@@ -63,4 +69,53 @@ function timingOf({ resource: { attributes } }: Operation): AgentTiming {
   const saving = (attributes['snapshot']?.trim() ?? '') === '' ? 0 : SAVE_MS;
   const shutdown = durationOf(attributes, 'shutdown_timeout', SHUTDOWN_TIMEOUT_MS);
   return { ...TIMING, stopTimeout: shutdown + DESTROY_MS + saving };
+}
+
+async function controlGuest(operation: Operation, action: GuestAction): Promise<OperationResult> {
+  if (action !== 'keep-paused') {
+    const guest = await openGuest(operation);
+    const answer = await guest.call([action === 'pause' ? 'suspend' : 'resume', guest.name]);
+    if (action === 'pause') {
+      const isIdle =
+        answer.kind === 'done' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
+      // A suspend that timed out may have taken effect, and a reported failure gets the other copy paused too.
+      return isIdle || isPaused(await guest.look()) ? { ok: true } : failed(answer.words);
+    }
+    if (answer.kind !== 'done') return failed(answer.words);
+  }
+  await removeHandoverNote(operation);
+  return { ok: true };
+}
+
+/** libvirt ends the other kinds of pause automatically. */
+function isPaused(sight: Sight): boolean {
+  if (sight.kind !== 'known' || sight.domain.state !== 'paused') return false;
+  return ['suspended', 'held'].includes(kindOf(sight.domain));
+}
+
+/**
+ * Watches the guests of one agent, with one event listener for each libvirt. Remembers the event listeners by
+ * connection.
+ */
+function createGuestWatch(): WatchGuest {
+  const listeners = new Map<string, EventListener>();
+  return (operation, changed) => {
+    const { name } = operation.resource;
+    let leave: Cancel | undefined;
+    let over = false;
+    void connectionOf(operation).then((uri) => {
+      if (over) return;
+      const log = operation.log.child({ libvirt: uri });
+      const listener =
+        listeners.get(uri) ?? createEventListener(operation.ports, log, uri, () => listeners.delete(uri));
+      listeners.set(uri, listener);
+      listener.add(name, changed);
+      leave = () => listener.remove(name, changed);
+    });
+    return () => {
+      over = true;
+      leave?.();
+      leave = undefined;
+    };
+  };
 }

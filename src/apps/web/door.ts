@@ -20,7 +20,6 @@ export interface DoorOptions {
   readonly url: string;
   /** See Link. */
   readonly port: number | null;
-  /** Called when all links have become void. */
   readonly revoked: () => void;
   readonly log: Log;
 }

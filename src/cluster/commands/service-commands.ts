@@ -11,6 +11,8 @@ import { copiesFound, needsCleaning, whyOf } from '#src/cluster/services/clean-u
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
+import { mentions } from '#src/conditions/words.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -20,7 +22,6 @@ import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/se
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { directiveObjection } from './directive-check.ts';
-import { runOnInstances } from './instances.ts';
 import { findObjection } from './objections.ts';
 import { type Overruled, VIEW_CHANGED } from './queue.ts';
 
@@ -341,4 +342,54 @@ async function convalesce(deps: ConvalesceDeps, id: string): Promise<CommandResu
     return { code: 'AGAIN', message: 'the view changed meanwhile; see picket status', owner };
   }
   return { code: 'SUCCESS', message: `everything of ${id} runs on ${owner}`, owner };
+}
+
+/**
+ * An operator's command on a service with instances="all", carried out as one command for each of its instances. A node
+ * in the command picks the one there. Pure but for the commands themselves. `instances`: all of the service. `isMember`:
+ * whether the node is there, so that its instance can follow.
+ */
+async function runOnInstances(
+  command: ServiceCommand,
+  instances: readonly ServiceConfig[],
+  nodeName: (id: number) => string,
+  isMember: (id: number) => boolean,
+  run: (command: ServiceCommand) => Promise<CommandResult>,
+): Promise<CommandResult> {
+  const { node, ...rest } = command;
+  if (command.verb === 'relocate' || command.verb === 'migrate') {
+    const message = `${command.service} is on every node: its instances don't move`;
+    return { code: 'INVAL', message, owner: null };
+  }
+  const picked =
+    node === undefined ? instances : instances.filter(({ only }) => nodeName(only ?? 0) === node);
+  if (picked.length === 0) {
+    return { code: 'NODE', message: `${command.service} has no instance on ${node}`, owner: null };
+  }
+  const results = await Promise.all(
+    picked.map(async (instance) => {
+      const result = await run({ ...rest, service: instance.id });
+      return { instance, result, good: isGood(result, isMember(instance.only ?? 0)) };
+    }),
+  );
+  const owners = results.flatMap(({ result }) => result.owner ?? []);
+  const owner = owners.length === 0 ? null : owners.join(', ');
+  const failed = results.filter(({ good }) => !good);
+  const [first] = failed;
+  if (first === undefined) {
+    const running = results.every(({ result }) => result.code === 'RUN');
+    const message = results.map(({ result }) => result.message).join('; ');
+    return { code: running ? 'RUN' : 'SUCCESS', message, owner };
+  }
+  const count =
+    failed.length === results.length ? '' : `${failed.length} of ${results.length} instances failed: `;
+  const told = failed.map(({ instance, result }) =>
+    mentions(result.message, instance.id) ? result.message : `${instance.id}: ${result.message}`,
+  );
+  return { code: first.result.code, message: `${count}${told.join('; ')}`, owner };
+}
+
+/** Whether the instance is as wanted: also one that runs already, or whose node is away and that follows later. */
+function isGood({ code }: CommandResult, isMember: boolean): boolean {
+  return code === 'SUCCESS' || code === 'RUN' || (!isMember && (code === 'FAIL' || code === 'NODE'));
 }

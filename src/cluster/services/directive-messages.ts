@@ -1,12 +1,14 @@
 /** Messages to operators about standby and reboots, one line each. Pure. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { firstOf } from '#src/conditions/words.ts';
 import type { Left } from './drain.ts';
 
 const SHOWN = 5;
 
 export function begun(name: string, { moving, stays }: Left): CommandResult {
-  const where = moving.length === 0 ? '' : `: ${list(moving)} ${moving.length === 1 ? 'moves' : 'move'} away`;
+  const where =
+    moving.length === 0 ? '' : `: ${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'moves' : 'move'} away`;
   return result('SUCCESS', `${name} is in standby${where}${remaining(stays)}`);
 }
 
@@ -22,13 +24,13 @@ export function emptied(name: string, { moving, stays }: Left): CommandResult {
 export function remains({ moving, stays }: Left): string {
   const lines = stays.map(({ service, why }) => `${service} stays (${why})`);
   return [
-    ...(lines.length === 0 ? [] : [list(lines)]),
+    ...(lines.length === 0 ? [] : [firstOf(lines, SHOWN)]),
     ...(moving.length === 0 ? [] : [toMove(moving)]),
   ].join('; ');
 }
 
 function toMove(moving: readonly string[]): string {
-  return `${list(moving)} ${moving.length === 1 ? 'is' : 'are'} still to move`;
+  return `${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'is' : 'are'} still to move`;
 }
 
 export function notRebooted(name: string, why: string): string {
@@ -38,11 +40,6 @@ export function notRebooted(name: string, why: string): string {
 function remaining(stays: Left['stays']): string {
   const words = remains({ moving: [], stays });
   return words === '' ? '' : `; ${words}`;
-}
-
-function list(items: readonly string[]): string {
-  const more = items.length - SHOWN;
-  return more > 0 ? `${items.slice(0, SHOWN).join(', ')} and ${more} more` : items.join(', ');
 }
 
 export function viewChanged(): CommandResult {

@@ -6,14 +6,13 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
-import { pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { DUPLICATE_ATTEMPTS } from './duplicates.ts';
 import { acceptOnTarget, createMigrationRunner, type Perform, withRetries } from './migration-runner.ts';
-import { findMovedExternally } from './moved-externally.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
 import { createStartBatches } from './start-batches.ts';
@@ -26,20 +25,15 @@ export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'no
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;
   readonly entry: (service: string) => ServiceEntry | undefined;
-  /** Whether the cluster is in maintenance. */
   readonly maintenance: () => boolean;
-  /** Whether the service can be moved without Picket. */
   readonly canMoveExternally: (service: string) => boolean;
-  /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
   /** Services that must have stopped on the node before this one is stopped there, in words. */
   readonly stopsFirst: (service: string, node: NodeId) => readonly string[];
   readonly apply: (service: string, event: ServiceEvent) => void;
   /** Called when an order or a doubt is over: others may have waited for it. */
   readonly evaluate: () => void;
-  /** Doubts from the members' reports. */
   readonly doubts: readonly Doubt[];
-  /** Called when a doubt was settled. */
   readonly settled: () => void;
 }
 
@@ -48,7 +42,6 @@ export interface OrderRunner {
   announce(service: string): number;
   /** Carries out the order; call it when the entry behind it is in force. */
   carryOut(service: string, order: Order, number: number): void;
-  /** Begins to settle the doubts. */
   begin(): void;
   /** Adds a doubt that came up during the view, and begins to settle it. */
   doubt(doubt: Doubt): void;
@@ -68,6 +61,19 @@ export interface OrderRunner {
 
 /** Pause before a member that did not answer is asked what came of an order. */
 const ASK_AGAIN_MS = 500;
+
+interface ExternalMovesDeps {
+  readonly perform: Perform;
+  readonly members: ReadonlySet<NodeId>;
+  readonly clock: Clock;
+}
+
+/**
+ * How long a member is asked again if it cannot determine the guest's state, so that a libvirt that hangs on one node does
+ * not keep the guests of the others down.
+ */
+const PATIENCE_MS: Millis = 10_000;
+const LOOK_AGAIN_MS: Millis = 500;
 
 export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
   const { clock, log } = deps;
@@ -99,7 +105,6 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     evaluate();
   }
 
-  /** Reason for which the order has to wait; undefined when it may go. */
   function whyHeld(id: string, order: Order): string | undefined {
     if (order.type === 'start' || order.type === 'migrate') {
       const doubt = doubtAbout(id);
@@ -321,4 +326,40 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       stopped = true;
     },
   };
+}
+
+/**
+ * Looks for a guest on all other members before it is started. Somebody may have moved it without Picket (`virsh
+ * migrate`): then it is stopped on its node, and the reports of the others are older than the move. Finds another member
+ * that runs the service; undefined when none does, or `current` is over. Never rejects.
+ */
+export async function findMovedExternally(
+  { perform, members, clock }: ExternalMovesDeps,
+  service: string,
+  node: NodeId,
+  current: () => boolean,
+): Promise<NodeId | undefined> {
+  const { promise, resolve } = Promise.withResolvers<NodeId | undefined>();
+  const over = new AbortController();
+
+  const end = clock.now() + PATIENCE_MS;
+
+  async function lookOn(member: NodeId): Promise<void> {
+    while (!over.signal.aborted && current()) {
+      const look = await perform(member, service, 'probe');
+      // A member that has not probed proves nothing, however long that takes.
+      if (look.kind === 'done' && (look.state !== 'may-run' || clock.now() >= end)) {
+        // With `active`, the guest's process exists there, although its libvirt does not answer.
+        if (look.state === 'running' || look.active) resolve(member);
+        return;
+      }
+      await pause(clock, LOOK_AGAIN_MS, over.signal);
+    }
+  }
+
+  const others = [...members].filter((member) => member !== node);
+  void Promise.all(others.map(lookOn)).then(() => resolve(undefined));
+  const found = await promise;
+  over.abort();
+  return found;
 }

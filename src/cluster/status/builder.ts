@@ -65,16 +65,12 @@ export interface StatusInput
   readonly holds?: readonly { readonly node: NodeId; readonly since: Millis; readonly until: Millis }[];
   /** Time since when this node doubts its view, wall-clock ms. */
   readonly doubtSince?: Millis | undefined;
-  /** Waits of this node and others before they leave. */
   readonly leavers?: readonly Condition[];
-  /** Other waits of this node. */
   readonly waits?: readonly Condition[];
   readonly witness?: WitnessStatus | undefined;
   /** Faults of fence devices that this node has found itself. */
   readonly devices: OwnDevices;
-  /** Path of cluster.xml on this node. */
   readonly configFile?: string;
-  /** Watchdog of this node. */
   readonly watchdog?: WatchdogStatus | undefined;
   readonly warnings: readonly Condition[];
   /** Since when a warning with that text stands; undefined where that is not known. */
@@ -86,7 +82,7 @@ export interface StatusInput
 export function buildStatus(input: StatusInput): StatusDocument {
   const { config, view, ledger } = input;
   const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
-  const held = heldNodes(input).map((id) => nameOf(config, id));
+  const held = heldNodes(input).map((id) => nameOfNode(config.nodes, id));
   const { quorate } = input.quorum;
   const blocked = quorate
     ? lost.length === 0
@@ -101,7 +97,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
     cluster: config.name,
     configVersion: config.version,
     ...(input.configDigest !== undefined && { configDigest: input.configDigest }),
-    node: nameOf(config, input.self),
+    node: nameOfNode(config.nodes, input.self),
     nodeId: input.self,
     at: input.now,
     state: input.leaving ? 'leaving' : view === undefined ? 'joining' : 'member',
@@ -110,8 +106,8 @@ export function buildStatus(input: StatusInput): StatusDocument {
         ? null
         : {
             epoch: view.epoch.number,
-            members: view.members.map(({ id }) => nameOf(config, id)),
-            coordinator: nameOf(config, view.epoch.proposer),
+            members: view.members.map(({ id }) => nameOfNode(config.nodes, id)),
+            coordinator: nameOfNode(config.nodes, view.epoch.proposer),
             quorate,
             mayStart: blocked === '',
             reason: blocked === '' ? input.quorum.reason : blocked,
@@ -185,7 +181,7 @@ function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): rea
   const falseFence = findFalseFence({
     ledger,
     peers,
-    nodeName: (id) => nameOf(config, id),
+    nodeName: (id) => nameOfNode(config.nodes, id),
     keepalive: config.heartbeat.keepalive,
     offFor,
   });
@@ -197,7 +193,7 @@ function versionWarnings({ config, peers }: StatusInput): readonly Condition[] {
     if (state !== 'up' || heartbeat === undefined || heartbeat.configVersion === config.version) return [];
     return [
       condition('config.version-differs', {
-        node: nameOf(config, id),
+        node: nameOfNode(config.nodes, id),
         version: heartbeat.configVersion,
         own: config.version,
       }),
@@ -255,7 +251,7 @@ function whyAway(
   if (input.view === undefined || !isAway || isHeardHere) return { why };
   const ping = {
     command: ['ping', '-c', '3', addresses[0]?.ip ?? name],
-    on: nameOf(input.config, input.self),
+    on: nameOfNode(input.config.nodes, input.self),
   };
   const boots = standing === 'fenced' || isToReboot(standbyDirective(input.ledger, id));
   const back = advise`${wayBack(name, boots)}; whether it can be reached: ${ping}`;
@@ -280,18 +276,18 @@ function showService(id: string, input: StatusInput): ServiceStatus {
   return {
     id,
     state: ledger.has(id) ? stateShown(entry) : 'uninitialized',
-    owner: entry.owner === 0 ? null : nameOf(config, entry.owner),
-    lastOwner: entry.lastOwner === 0 ? null : nameOf(config, entry.lastOwner),
+    owner: entry.owner === 0 ? null : nameOfNode(config.nodes, entry.owner),
+    lastOwner: entry.lastOwner === 0 ? null : nameOfNode(config.nodes, entry.lastOwner),
     frozen: entry.frozen,
     ...(entry.frozen &&
       entry.frozenBy && { frozenBy: { who: entry.frozenBy.who, since: entry.frozenBy.at } }),
     ...(entry.state === 'disabled' &&
       entry.told?.verb === 'disable' && { disabledBy: { who: entry.told.who, since: entry.told.at } }),
-    ...(service?.only !== undefined && { only: nameOf(config, service.only) }),
+    ...(service?.only !== undefined && { only: nameOfNode(config.nodes, service.only) }),
     ...(entry.partial && { partial: entry.partial }),
     ...migrationField(id, entry, input),
     ...failuresField(entry, config),
-    ...restartsField(service, entry, now, (node) => nameOf(config, node)),
+    ...restartsField(service, entry, now, (node) => nameOfNode(config.nodes, node)),
     since: entry.since,
     why: why.text,
     ...(why.summary !== undefined && { summary: why.summary }),
@@ -307,13 +303,15 @@ function migrationField(
   if (migration === undefined) return {};
   const { to, by, since } = migration;
   const far = progress?.(id, since) ?? { percent: null, words: '' };
-  return { migration: { to: nameOf(config, to), by, since, ...far } };
+  return { migration: { to: nameOfNode(config.nodes, to), by, since, ...far } };
 }
 
 function failuresField({ notTo = [] }: ServiceEntry, config: ClusterConfig): Pick<ServiceStatus, 'notTo'> {
   const last = new Map(notTo.map((failure) => [failure.node, failure]));
   if (last.size === 0) return {};
-  return { notTo: [...last.values()].map(({ node, at, why }) => ({ node: nameOf(config, node), at, why })) };
+  return {
+    notTo: [...last.values()].map(({ node, at, why }) => ({ node: nameOfNode(config.nodes, node), at, why })),
+  };
 }
 
 /** Migrations are listed even while the cluster is blocked. */
@@ -322,7 +320,9 @@ function migrationWaits({ config, ledger, progress, longest }: StatusInput): rea
     const entry = serviceEntry(ledger, service.id);
     if (entry?.migration === undefined) return [];
     const far = progress?.(service.id, entry.migration.since);
-    return migrationWait(service.id, entry, far, longest?.(service), (id) => nameOf(config, id)) ?? [];
+    return (
+      migrationWait(service.id, entry, far, longest?.(service), (id) => nameOfNode(config.nodes, id)) ?? []
+    );
   });
 }
 
@@ -339,7 +339,7 @@ function holdWaits(input: StatusInput): readonly Condition[] {
   return heldNodes(input).map((id) => {
     const hold = holds.find(({ node }) => node === id);
     const since = hold?.since ?? nodeRecord(ledger, id).since;
-    return condition('daemon.held', { node: nameOf(config, id), since, until: hold?.until });
+    return condition('daemon.held', { node: nameOfNode(config.nodes, id), since, until: hold?.until });
   });
 }
 
@@ -351,12 +351,8 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   const members = view.members.map(({ id }) => id);
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);
   const coordinator = view.epoch.proposer;
-  const elsewhere = coordinator === input.self ? undefined : nameOf(config, coordinator);
+  const elsewhere = coordinator === input.self ? undefined : nameOfNode(config.nodes, coordinator);
   return serviceWaits({ ...input, members, elsewhere, entry });
-}
-
-function nameOf(config: ClusterConfig, id: NodeId): string {
-  return nameOfNode(config.nodes, id);
 }
 
 /** Health checks of a node, and `unfence`. Absent without these in cluster.xml, and for a node that is no member. */

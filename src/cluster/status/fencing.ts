@@ -1,6 +1,7 @@
 /** Whether each node could be fenced now, and which devices prevent it, for status. Pure. */
 
 import type { NodeFencing } from '#src/api/types/fencing-status.ts';
+import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -24,7 +25,6 @@ export interface FencingInput {
   readonly view: View | undefined;
   readonly ledger: Ledger;
   readonly devices: OwnDevices;
-  /** Path of cluster.xml on this node. */
   readonly configFile?: string;
 }
 
@@ -37,7 +37,7 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   const fenced = (armed: NodeFencing['armed'], why: string): NodeFencing => ({ armed, why, proven });
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
   // Without a view this node fences nobody, whatever it had begun before.
-  const fence = input.view === undefined ? undefined : fenceOfLost(target.id, input.ledger);
+  const fence = input.view === undefined ? undefined : currentFence(input.ledger, target.id);
   if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing it fails: ${fence.lastError}`);
   const failed = failedFence(target.id, input.ledger);
   if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
@@ -55,12 +55,6 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
     return fenced('unknown', fence === undefined ? 'its devices are looked at soon' : 'it is being fenced');
   // All can fence it, but perhaps not by every method.
   return fenced('yes', why.join('; '));
-}
-
-/** The fence of a node that is lost; undefined for all others. */
-function fenceOfLost(id: NodeId, ledger: Ledger): FenceRecord | undefined {
-  if (nodeRecord(ledger, id).standing !== 'lost') return undefined;
-  return lastFenceOf(ledger, id)?.record;
 }
 
 /** The fence that failed until an operator confirmed that the node is off, as long as the node is away. */

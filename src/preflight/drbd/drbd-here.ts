@@ -3,23 +3,34 @@
  * programs in all, however many resources there are.
  */
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
-import { type AskPorts, ask, askAsRoot, tellAsRoot } from '../ask-host.ts';
-import { firstProgram } from '../command-line.ts';
-import { lookAtPaths } from '../paths-here.ts';
-import { isActive, unitStates } from '../unit-states.ts';
-import { type Complaint, error, type Finding, type Wanted, warning } from '../wanted.ts';
+import { type AskPorts, ask, askAsRoot, tellAsRoot } from '#src/preflight/ask-host.ts';
+import { firstProgram } from '#src/preflight/command-line.ts';
+import { lookAtPaths } from '#src/preflight/paths-here.ts';
+import { isActive, unitStates } from '#src/preflight/unit-states.ts';
+import { type Complaint, error, type Finding, type Wanted, warning } from '#src/preflight/wanted.ts';
+import { dataComplaints } from './data-check.ts';
 import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
-import { HANDLERS } from './fencing-check.ts';
-import { nodesMeant } from './hosts-check.ts';
+import { fencingComplaints, HANDLERS } from './fencing-check.ts';
+import { hostComplaints, nodesMeant } from './hosts-check.ts';
 import { lvmComplaints } from './lvm-check.ts';
 import { isFound, LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
-import { type ResourceComplaint, resourceComplaints, type UsedDefinition } from './resources-check.ts';
 import { MULTIPATH, unitComplaints, unitsBeside } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
 type DrbdWanted = Extract<Wanted, { kind: 'drbd' }>;
 /** A resource that Picket makes Primary. */
 type Kept = DrbdWanted & { readonly use: DrbdUse };
+
+interface UsedDefinition {
+  readonly definition: DrbdDefinition;
+  readonly use: DrbdUse;
+}
+
+interface ResourceComplaint {
+  /** The first resource that it is about. */
+  readonly resource: string;
+  readonly complaint: Complaint;
+}
 
 /** Findings about the wanted resources of DRBD. Never rejects. */
 export async function drbdFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
@@ -239,4 +250,33 @@ function whyUnread(code: number, stderr: string): Complaint {
     `drbdadm refuses the configuration of this host${place === undefined ? '' : ` at ${place}`}, and brings no resource up`,
     'drbdadm dump tells why',
   );
+}
+
+/**
+ * Compares all definitions of DRBD resources with what cluster.xml wants of them. `here`: resources that drbdadm takes
+ * for this host's; undefined where it did not say.
+ */
+export function resourceComplaints(
+  used: readonly UsedDefinition[],
+  here: readonly string[] | undefined,
+): readonly ResourceComplaint[] {
+  const found = used.flatMap(({ definition, use }) =>
+    [
+      ...hostComplaints(definition, use, here?.includes(definition.name)),
+      ...fencingComplaints(definition, use),
+      ...dataComplaints(definition, use),
+    ].map((complaint) => ({ resource: definition.name, complaint })),
+  );
+  return together(found);
+}
+
+/** Most settings are common to all resources: each is told once, at the first. */
+function together(all: readonly ResourceComplaint[]): readonly ResourceComplaint[] {
+  const alike = Map.groupBy(all, ({ complaint }) => JSON.stringify(complaint));
+  return [...alike.values()].flatMap(([first, ...rest]) => {
+    if (first === undefined || rest.length === 0) return first ?? [];
+    const which = rest.length <= 3 ? rest.map(({ resource }) => resource).join(', ') : `${rest.length} more`;
+    const message = `${first.complaint.message}; the same for ${which}`;
+    return [{ ...first, complaint: { ...first.complaint, message } }];
+  });
 }

@@ -1,20 +1,24 @@
 /** The page's view of a status document, in the words of `picket status`. Pure. */
 
+import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { lastFailover } from '#src/cluster/events/last-failover.ts';
+import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
 import { check, headlines } from '#src/views/status/check.ts';
-import { isAway } from '#src/views/status/failover.ts';
+import { failoverLine, isAway, partsOf } from '#src/views/status/failover.ts';
 import { ARMED, fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';
 import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
 import { failedServices, serviceCounts, serviceRows } from '#src/views/status/services.ts';
 import { withoutView } from '#src/views/status/text.ts';
 import { clockTime } from '#src/views/times.ts';
-import { failoversOf, standingFences } from './failovers.ts';
-import type { NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
+import type { FailoverView, NodeView, PageView, ServiceView, Tone, Trouble } from './model.ts';
 import { TONES, tableOf } from './tones.ts';
 import { troublesOf } from './troubles.ts';
+
+const SHOWN = 10;
 
 /** `events`: those of failovers that this node has kept. */
 export function pageView(status: StatusDocument, events: readonly ClusterEvent[]): PageView {
@@ -140,4 +144,58 @@ function servicesOf(status: StatusDocument): readonly ServiceView[] {
 function nodeOf({ owner, lastKnown, lastOwner, state }: ServiceStatus): string {
   const place = owner ?? lastKnown?.owner ?? (state.startsWith('recover') ? lastOwner : null);
   return place ?? '';
+}
+
+// * The last failovers, each with what it took: notice, delay, fence, start. The daemon tells that of the last one; those
+// before are told by the same rules from the events and fences that it keeps.
+
+/** Without a view, a fence that has not ended is one that nobody goes on with: this node may have lost that race. */
+function standingFences({ fences, view }: StatusDocument): readonly FenceStatus[] {
+  return view === null ? fences.filter(({ ended }) => ended !== null) : fences;
+}
+
+function failoversOf(status: StatusDocument, events: readonly ClusterEvent[]): readonly FailoverView[] {
+  const last = status.lastFailover;
+  const earlier = standingFences(status)
+    .filter(({ id, state }) => state !== 'called-off' && id !== last?.id)
+    .slice(0, SHOWN - 1)
+    .flatMap((fence) => earlierOf(fence, status, events) ?? []);
+  return [...(last === undefined ? [] : [last]), ...earlier]
+    .toSorted((a, b) => b.at - a.at)
+    .map((failover) => viewOf(failover, status));
+}
+
+function earlierOf(
+  fence: FenceStatus,
+  { nodes }: StatusDocument,
+  events: readonly ClusterEvent[],
+): FailoverStatus | undefined {
+  const node = nodes.find(({ name }) => name === fence.node);
+  if (node === undefined) return undefined;
+  const how = { asked: fence.asked ?? false, lookFirst: false };
+  const { state, began, ended, attempts, agentMs } = fence;
+  const value = {
+    ...newFence(node.id, 0, how, began),
+    state,
+    ended,
+    attempts,
+    // The status has no length of the whole shot; the agents took most of it.
+    ...(typeof agentMs === 'number' && { offMs: agentMs }),
+  };
+  const key = fenceKey(fence.id);
+  const stamp = { epoch: { number: 0, proposer: 0, incarnation: { boot: '', count: 0 } }, version: 0 };
+  return lastFailover(new Map([[key, { key, stamp, value }]]), events, () => fence.node);
+}
+
+function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): FailoverView {
+  // A node that was away meanwhile never learns how long the starts took.
+  const isFenced = fences.some(({ id, state }) => id === failover.id && state === 'fenced');
+  return {
+    id: failover.id,
+    // The text has the time of day alone.
+    day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
+    text: failoverLine({ lastFailover: failover, at: failover.at }) ?? '',
+    spans: partsOf(failover),
+    open: failover.start === null && !isFenced && failover.confirmed !== true,
+  };
 }

@@ -1,7 +1,7 @@
 /** DRBD reports Connected before it has compared the copies, and can still drop the connection as a split brain. */
 import { expect, test } from 'vitest';
 import { replicaState } from '#src/agents/drbd/condition.ts';
-import { parseStatusJson } from '#src/agents/drbd/status-json.ts';
+import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { statusText } from '#test/lab/drbd/forms.ts';
 import { createResource } from '#test/lab/drbd/resource.ts';

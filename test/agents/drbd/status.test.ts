@@ -1,6 +1,6 @@
 /** Both forms of `drbdsetup status`, from recorded output. */
 import { describe, expect, test } from 'vitest';
-import { parseStatusJson } from '#src/agents/drbd/status-json.ts';
+import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
 

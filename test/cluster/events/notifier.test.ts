@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createEventLog, type EventLog } from '#src/cluster/base/event-log.ts';
-import type { Notification } from '#src/cluster/events/notification.ts';
+import type { Notification } from '#src/cluster/events/notifier.ts';
 import { createNotifier, type Notifier } from '#src/cluster/events/notifier.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';

@@ -1,7 +1,7 @@
 /** The search for a guest on the other members before it starts, when a member's libvirt does not answer. */
 import { expect, it } from 'vitest';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
-import { findMovedExternally } from '#src/cluster/services/moved-externally.ts';
+import { findMovedExternally } from '#src/cluster/services/order-runner.ts';
 import { pause } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 

@@ -1,7 +1,7 @@
 /** What is said of a resource's definition, by the setting that is wrong. */
 import { expect, test } from 'vitest';
 import { parseDefinitions } from '#src/preflight/drbd/definitions.ts';
-import { resourceComplaints } from '#src/preflight/drbd/resources-check.ts';
+import { resourceComplaints } from '#src/preflight/drbd/drbd-here.ts';
 import type { DrbdUse } from '#src/preflight/drbd/use.ts';
 import { GOOD_9, GOOD_84, ODD_9, ODD_84 } from './samples.ts';
 
