@@ -126,7 +126,7 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
       const began = clock.now();
       await notes.admit(name, 'start');
       try {
-        // The coordinator has looked for a guest that is alone in its service (moved-externally.ts).
+        // The coordinator has looked for a guest that is alone in its service (services/order-runner.ts).
         const there = isAlone(operation) ? undefined : await deps.runsOn(name);
         const plan = there === undefined ? await planStart(operation) : `it ${runsThere(there)}`;
         if (typeof plan === 'string') return refused(plan);
