@@ -115,9 +115,11 @@ async function judgeStaying(guest: Guest): Promise<MonitorResult> {
 function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResult {
   const result = judgeState(domain, name);
   const kind = operation.probe === true ? kindOf(domain) : undefined;
-  if (kind === 'busy') return { ...result, status: 'unknown', migrating: true };
+  if (kind === 'busy' || kind === 'source') return { ...result, status: 'unknown', migrating: true };
   // A guest whose memory is still on the source dies with the source, although libvirt may report it as running.
-  if (kind === 'running' && domain.reason === 'post-copy') return { ...result, status: 'unknown' };
+  // It can still write to its disks until it needs a missing page.
+  if (kind !== undefined && domain.state === 'running' && domain.reason.startsWith('post-copy'))
+    return { ...result, status: 'unknown', alive: true };
   if (kind !== 'held') return result;
   // No advice to let it go on: it may run elsewhere.
   return {

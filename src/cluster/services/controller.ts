@@ -241,7 +241,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
         apply(service, { type: 'resource-failed', node: entry.owner, reason: there.reason || 'not running' });
         return evaluate();
       }
-      // This stops the writes immediately. The order runner verifies the pause before it stops a partial copy.
+      // This stops the writes immediately. The order runner repeats the pause before it stops a partial copy.
       if (there.kind === 'done') void deps.perform(node, service, 'pause');
     }
     deps.log.warn(

@@ -193,11 +193,13 @@ describe('the handover', () => {
   });
 
   it.each([
-    ['running (post-copy)', 'unknown'],
-    ['running (migrated)', 'running'],
-  ])('is complete only when the target has all of the memory: %s', async (state, status) => {
-    const found = await probe(play({ domstate: [state], domjobinfo: [NO_JOB] }, {}, CURRENT));
-    expect(found.status).toBe(status);
+    ['paused (post-copy)', { status: 'unknown', migrating: true }],
+    ['running (post-copy)', { status: 'unknown', alive: true }],
+    ['running (post-copy failed)', { status: 'unknown', alive: true }],
+    ['running (migrated)', { status: 'running' }],
+  ])('is complete only when the target has all of the memory: %s', async (state, expected) => {
+    const script = { domstate: [state], domjobinfo: [NO_JOB] };
+    expect(await probe(play(script, {}, CURRENT))).toMatchObject(expected);
   });
 
   it.each([
