@@ -1,0 +1,47 @@
+/** The links between the Markdown pages, and the references from the sources to the manual. */
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const PAGES = globSync(['*.md', '{docs,examples,bench,test,tools}/**/*.md']);
+const SOURCES = globSync(['src/**/*.{ts,js}', 'packaging/**/*.{service,conf}', 'examples/**/*.{xml,yml}']);
+
+const withoutCode = (page: string) => readFileSync(page, 'utf8').replace(/^ *```[^]*?^ *```/gm, '');
+
+/** Derives the anchors from the headings, as GitHub does. */
+function anchorsOf(page: string): readonly string[] {
+  return [...withoutCode(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function exists(file: string, anchor: string | undefined): boolean {
+  return existsSync(file) && (anchor === undefined || anchorsOf(file).includes(anchor));
+}
+
+test('every link leads to an existing file and heading', () => {
+  const broken = PAGES.flatMap((page) =>
+    [...withoutCode(page).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)/g)]
+      .filter(([, path, anchor]) => !exists(path ? join(dirname(page), path) : page, anchor))
+      .map(([link]) => `${page}: ${link}`),
+  );
+  expect(broken).toEqual([]);
+});
+
+test('the sources refer only to existing pages and headings', () => {
+  const broken = SOURCES.flatMap((source) =>
+    [...readFileSync(source, 'utf8').matchAll(/(?<![\w/])(docs\/[\w-]+\.md)(?:#([\w-]+))?/g)]
+      .filter(([, page = '', anchor]) => !exists(page, anchor))
+      .map(([reference]) => `${source}: ${reference}`),
+  );
+  expect(broken).toEqual([]);
+});
+
+test('the index lists every page of the manual', () => {
+  const index = readFileSync('docs/README.md', 'utf8');
+  const pages = globSync('*.md', { cwd: 'docs' }).filter((page) => page !== 'README.md');
+  expect(pages.filter((page) => !index.includes(`](${page})`))).toEqual([]);
+});
