@@ -1,4 +1,4 @@
-/** Decides who could be in the next view: this node, and every peer that is heard, can be asked and is not barred. */
+/** Selects the candidates for the next view: this node and every peer that is alive, reachable and not barred. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Agreement } from './agreement.ts';
@@ -15,44 +15,43 @@ export interface AdmissionDeps {
   readonly agreement: () => Agreement;
   /** The incarnation at the other end of the open session. */
   readonly session: (peer: NodeId) => Incarnation | undefined;
-  /** Why a peer must not be a member now. */
+  /** Returns the reason if a peer is currently barred from membership. */
   readonly barred: (peer: Member) => string | undefined;
-  /** State that the peer's last heartbeat announces. */
+  /** The state announced in the peer's last heartbeat. */
   readonly says: (peer: NodeId) => Heartbeat['state'] | undefined;
-  /** Whether the peer's daemon restarts, and is waited for. */
+  /** Whether the cluster is waiting for the peer's daemon to restart. */
   readonly held: (peer: NodeId) => boolean;
 }
 
 export interface Admission {
-  /** Possible members of the next view, this node included, in the order of ids. */
+  /** The possible members of the next view, including this node, sorted by ID. */
   eligible(peers: readonly PeerView[], now: Millis): readonly Member[];
   /** Whether a peer that is not a member could become one, if it is not barred. */
   couldJoin(peer: PeerView | undefined, now: Millis): boolean;
   /**
-   * Whether this incarnation has left. It becomes a member again only when its daemon is restarted, or when it says
-   * that it is a member after all: it may have been called back while the others recorded that it left, and then nobody
-   * can tell it. One that is still in the view counts as left whatever it says: the view without it, which its record
-   * stands for, comes first.
+   * Whether this incarnation has left. It rejoins only after a daemon restart, or if it announces that it is still a
+   * member: its departure may have been canceled while the other nodes recorded it, and they cannot notify it. An
+   * incarnation that is still in the view is treated as left regardless, because the view without it must form first.
    */
   hasLeft(member: Member): boolean;
-  /** Notes that a peer can't be asked from now on: its session ended, or its daemon has just been started. */
+  /** Records that a peer cannot take requests, because its session closed or its daemon has just started. */
   waits(peer: NodeId, now: Millis): void;
-  /** Notes that a heard peer could not do its part in a proposal. After a deadtime it is left out (grey failure). */
+  /** Records that a live peer failed its part of a proposal. It is excluded after a deadtime (gray failure). */
   unable(peer: NodeId, now: Millis, why: Inability): void;
-  /** Notes that a peer refused: it is not silent. A node barred for minutes must not take that for a grey failure. */
+  /** Records a refusal, which is still a response. A node barred for minutes must not treat it as a gray failure. */
   answered(peer: NodeId): void;
-  /** Forgets that a peer was unable: it did its part, its daemon was restarted, or it was dead and is heard again. */
+  /** Clears the failure after the peer has done its part, restarted its daemon, or returned from the dead state. */
   able(peer: NodeId): void;
 }
 
-/** How long a peer is left out as unable. One that may not be fenced then gets another chance. */
+/** How long a failing peer is excluded. A peer that must not be fenced then gets another chance. */
 const FORGIVE_AFTER_MS = 60_000;
 
 export function createAdmission(deps: AdmissionDeps): Admission {
   const waitingSince = new Map<NodeId, Millis>();
   const unable = new Map<NodeId, { readonly since: Millis; readonly why: Inability }>();
 
-  /** Member that a peer would be in the next view; undefined when it could not be in it. */
+  /** Returns the peer's entry in the next view, or undefined if it is not eligible. */
   function memberFor(peer: PeerView, now: Millis): Member | undefined {
     if (peer.incarnation === undefined || (peer.state !== 'up' && peer.state !== 'late')) return undefined;
     const member = { id: peer.id, incarnation: peer.incarnation };
@@ -63,13 +62,13 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const open = sameIncarnation(deps.session(peer.id), member.incarnation);
     if (open && (isSame || peer.heartbeat?.ready === true)) return member;
     if (inView === undefined) return undefined;
-    // A restarting daemon keeps its place. So does one in a state that only a later version knows: it is alive.
+    // A restarting daemon keeps its place. So does a daemon in a state from a newer version, because it is alive.
     if (deps.held(peer.id) || (!isSame && peer.heartbeat?.state === 'unknown')) return inView;
-    // A member that lost its session counts as dead after a deadtime (grey failure). One whose daemon was started
-    // again keeps its place until it can be asked what it runs.
-    const patience = isSame ? deps.deadtime : deps.initdead;
+    // A member without a session is treated as dead after a deadtime (gray failure). A member whose daemon has
+    // restarted keeps its place until it can report its services.
+    const timeout = isSame ? deps.deadtime : deps.initdead;
     const since = waitingSince.get(peer.id) ?? now;
-    return now - since < patience ? inView : undefined;
+    return now - since < timeout ? inView : undefined;
   }
 
   function isUnable(peer: NodeId, now: Millis): boolean {

@@ -1,9 +1,8 @@
 /**
- * Agreement on views and on the ledger: who is a member, who coordinates, and what all of them have stored.
+ * Agreement on views and on the ledger: the members, the coordinator, and the records that all members have stored.
  *
- * A node that starts has no installed view: it obeys nothing and coordinates nothing until it has accepted and
- * installed a new one. Whatever is answered or sent has been fsynced before. What the views are for (services, fences)
- * is the host's business; see `AgreementHost`.
+ * A starting node has no installed view. It neither executes nor issues commands until it has accepted and installed
+ * one. All state is fsynced before it is sent. Services and fencing are left to the `AgreementHost`.
  */
 import { type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -18,7 +17,7 @@ import type { Epoch, Ledger, LedgerRecord, Member, NodeId, ServiceReport, View }
 
 export interface Acceptance {
   readonly member: Member;
-  /** Members that it knew before this proposal. */
+  /** The members known to this member before the proposal. */
   readonly known: readonly Member[];
   readonly view: Epoch | undefined;
   readonly ledger: Ledger;
@@ -29,32 +28,32 @@ export interface MergeInput {
   readonly epoch: Epoch;
   readonly members: readonly Member[];
   readonly acceptances: readonly Acceptance[];
-  /** Whether this is the first view after a start: then old proofs about missing nodes do not count. */
+  /** Whether this is the first view after startup, in which stored evidence about missing nodes is ignored. */
   readonly startUp: boolean;
 }
 
 export interface AgreementHost {
-  /** Sends to exactly that incarnation. Rejects with Error when it can't be reached or does not answer in time. */
+  /** Sends a request to exactly that incarnation. Rejects with Error if it is unreachable or the request times out. */
   request(to: Member, body: Request, timeout: Millis): Promise<Reply>;
-  /** Why this node will not follow that proposer now; undefined if it will. */
+  /** Returns the reason if this node currently rejects that proposer. */
   objection(proposer: Member): string | undefined;
-  /** Forgets queued orders, then reports what runs here; a service with an operation in progress is `may-run`. */
+  /** Drops queued commands, then reports the local services. A service with an operation in progress is `may-run`. */
   report(): Promise<readonly ServiceReport[]>;
   /** Called when this node proposes. Resolves when `merge` may be called. Bounded; never rejects. */
   proposing?(epoch: Epoch, members: readonly Member[]): Promise<void>;
-  /** Builds a new view's ledger from its members' acceptances. Pure. Throws Error when the view must not be formed. */
+  /** Builds a new view's ledger from its members' acceptances. Throws Error if the view must not be formed. */
   merge(input: MergeInput): Ledger;
   /** The view is active on this node. */
   viewActive(view: View): void;
-  /** From now on no view is active here: nothing may be ordered or obeyed until the next `viewActive`. */
+  /** No view is active on this node, so no command may be issued or executed until the next `viewActive`. */
   viewEnded(): void;
-  /** A member did not answer in time, or could not store. `since`: from when that counts. */
+  /** A member timed out or could not store its state. The failure is dated from `since`. */
   unable(member: NodeId, since: Millis, why: Inability): void;
-  /** That member refused: it was not silent. */
+  /** A member refused a request, which shows that it is responsive. */
   answered(member: NodeId): void;
-  /** A change from the coordinator has been stored; on the coordinator itself, by all members. */
+  /** A change has been stored locally or, if this node is the coordinator, by all members. */
   ledgerStored(): void;
-  /** Whether this node has announced that it leaves: the others may form a view without it at any moment. */
+  /** Whether this node has announced its departure, so that a view without it may form at any moment. */
   leaving(): boolean;
 }
 
@@ -75,7 +74,7 @@ export class Agreement {
   readonly #disk: DurableBox;
   #promised: Epoch | undefined;
   #highestSeen: number;
-  /** Notes an epoch number in use: the next proposal of this node goes above it. */
+  /** Records an epoch number that is in use, so that this node's next proposal uses a higher one. */
   readonly sawEpoch = (number: number): void => {
     this.#highestSeen = Math.max(this.#highestSeen, number);
   };
@@ -96,7 +95,7 @@ export class Agreement {
     return this.#installed;
   }
 
-  /** The view in which this node may obey and, as its proposer, order. */
+  /** The view in which this node may execute commands and, if it is the proposer, issue them. */
   get activeView(): View | undefined {
     return this.#active ? this.#installed : undefined;
   }
@@ -110,7 +109,7 @@ export class Agreement {
     return this.#disk.ledger;
   }
 
-  /** As coordinator: the ledger without the change that not all members have stored; undefined when there is none. */
+  /** On the coordinator, the ledger without the uncommitted change. Undefined if there is no such change. */
   get ledgerBeforeDoubt(): Ledger | undefined {
     return this.#replicator?.inDoubt;
   }
@@ -132,20 +131,20 @@ export class Agreement {
     return Math.max(this.#highestSeen, this.#promised?.number ?? 0);
   }
 
-  /** True when a member of the active view is in a later one, never promised here: the active one is given up then. */
+  /** Abandons the active view and returns true if one of its members is in a newer view that was never promised here. */
   heard({ sender, incarnation, view: theirs, highestEpoch }: Heartbeat): boolean {
     this.sawEpoch(highestEpoch);
     const view = this.activeView;
     if (view === undefined || !includesMember(view.members, { id: sender, incarnation })) return false;
     if (compareEpochs(theirs, view.epoch) <= 0) return false;
-    this.#deps.log.info({ epoch: showEpoch(theirs), by: sender }, 'the others are in a later view');
+    this.#deps.log.info({ epoch: showEpoch(theirs), by: sender }, 'the other nodes are in a newer view');
     this.abandonView();
     return true;
   }
 
   /**
-   * Proposes a view of `members`, self included. When it resolves with ok, the view is active and this node coordinates
-   * it. Otherwise no view is active here, and the caller proposes again after a pause.
+   * Proposes a view of `members`, which includes this node. On success, the view is active and this node is its
+   * coordinator. Otherwise no view is active, and the caller retries after a delay.
    */
   async propose(members: readonly Member[], startUp: boolean): Promise<ProposalResult> {
     const { self, host, log } = this.#deps;
@@ -156,10 +155,10 @@ export class Agreement {
     const viewBefore = this.#disk.state.view?.epoch;
     const prepared = host.proposing?.(epoch, members);
     try {
-      // Alone, nothing leaves this node between promise and view, so one write holds both.
+      // A single node sends nothing between the promise and the view, so one write covers both.
       if (others.length > 0) await this.#promise(epoch, members);
       else this.#setPromised(epoch);
-      // A write in progress may have been acknowledged already: the new view must include it.
+      // A write in progress may already have been acknowledged, so the new view must include it.
       await this.#disk.settled();
       const services = await host.report();
       const own = { member: self, known: knownBefore, view: viewBefore, ledger: this.ledger, services };
@@ -182,7 +181,7 @@ export class Agreement {
     return { ok: true };
   }
 
-  /** Answers a message of agreement from `from`. Never rejects. */
+  /** Handles an agreement message from `from`. Never rejects. */
   async answer(from: Member, request: Request): Promise<Reply> {
     try {
       switch (request.type) {
@@ -195,7 +194,7 @@ export class Agreement {
         case 'replicate':
           return await this.#acceptReplicate(from, request.epoch, request.version, request.changes);
         default:
-          return this.#refuse(`${request.type} is no message of agreement`);
+          return this.#refuse(`${request.type} is not an agreement message`);
       }
     } catch (error) {
       if (error instanceof Refusal) return this.#refuse(error.message);
@@ -205,25 +204,24 @@ export class Agreement {
   }
 
   /**
-   * As coordinator: stores the values under their keys on every member, in one batch with all other waiting changes.
-   * Resolves with true once they are in force, with false when the view ended before: then they may or may not come
-   * into force.
+   * On the coordinator, stores the values on every member, batched with all other pending changes. Resolves with true
+   * once they are committed. Resolves with false if the view ends first, in which case the outcome is unknown.
    */
   replicate(values: ReadonlyMap<string, unknown>): Promise<boolean> {
     return (this.isCoordinator ? this.#replicator : undefined)?.submit(values) ?? Promise.resolve(false);
   }
 
-  /** Ends the wait for changes, as this node stops. */
+  /** Cancels pending changes at shutdown. */
   stop = (): void => this.#replicator?.stop();
   readonly unstored = (): string | undefined => this.#disk.problem;
 
-  /** Whether an order of `from` in `epoch` is to be obeyed now. */
+  /** Whether a command from `from` in `epoch` may be executed now. */
   obeys(from: Member, epoch: Epoch): boolean {
     const view = this.activeView;
     return view !== undefined && sameEpoch(view.epoch, epoch) && this.#isProposer(from, epoch);
   }
 
-  /** Gives up the active view, because a member of it can't be relied on; a new one has to be proposed. */
+  /** Abandons the active view because one of its members is unreliable. A new view must then be proposed. */
   abandonView(): void {
     if (!this.#active) return;
     this.#active = false;
@@ -231,7 +229,7 @@ export class Agreement {
     this.#deps.host.viewEnded();
   }
 
-  /** Promises an epoch: from now on no lower one is obeyed. */
+  /** Promises an epoch, after which all lower epochs are rejected. */
   #setPromised(epoch: Epoch): void {
     this.#promised = epoch;
     this.sawEpoch(epoch.number);
@@ -242,7 +240,7 @@ export class Agreement {
     this.#setPromised(epoch);
     await this.#disk.update((state) => ({
       ...state,
-      // Another proposal may have been promised, and written, meanwhile: a promise never goes back.
+      // A higher epoch may have been promised and written in the meantime, and a promise must never decrease.
       promised: compareEpochs(epoch, state.promised) > 0 ? epoch : state.promised,
       known: uniteMembers(state.known, members),
     }));
@@ -289,7 +287,7 @@ export class Agreement {
       failed: (reason) => {
         const { log, host } = this.#deps;
         const fields = { epoch: showEpoch(view.epoch), reason };
-        log[host.leaving() ? 'info' : 'warn'](fields, 'a change could not be stored by all members');
+        log[host.leaving() ? 'info' : 'warn'](fields, 'failed to replicate a change to all members');
         this.abandonView();
       },
     });
@@ -350,7 +348,8 @@ export class Agreement {
     changes: readonly LedgerRecord[],
   ): Promise<Reply> {
     const view = this.activeView;
-    if (view === undefined || !this.obeys(from, epoch)) return this.#refuse('that view is not active here');
+    if (view === undefined || !this.obeys(from, epoch))
+      return this.#refuse('that view is not active on this node');
     if (version !== this.#disk.state.version + 1) {
       return this.#refuse(`version ${version} does not follow ${this.#disk.state.version}`);
     }
@@ -374,7 +373,7 @@ export class Agreement {
     await this.#ask(member, { type: 'install', epoch, members, ledger: [...ledger.values()] }, 'installed');
   }
 
-  /** The reply if it is of the wanted type and for the same epoch; throws otherwise. */
+  /** Returns the reply if it has the expected type and epoch, and throws otherwise. */
   #ask<T extends 'accept' | 'installed' | 'replicated'>(
     member: Member,
     message: Request & { readonly epoch: Epoch },
@@ -386,7 +385,7 @@ export class Agreement {
       timeout: deadtime,
       now: () => clock.now(),
       seen: this.sawEpoch,
-      // A change may have waited long for a member that restarts, so its failure counts from now, not from the request.
+      // A change may have waited a long time for a restarting member, so its failure is dated now, not at the request.
       failed: (id: NodeId, askedAt: Millis, why: Inability) =>
         host.unable(id, message.type === 'replicate' ? clock.now() : askedAt, why),
       answered: (id: NodeId) => host.answered(id),

@@ -1,6 +1,6 @@
 /**
- * A new incarnation of a peer that has not proven yet that it hears this node: its heartbeats may be a replayed
- * recording. They are echoed, and nothing else comes of them. Pure.
+ * A new incarnation of a peer that has not yet echoed a heartbeat from this node. Its heartbeats could be replayed, so
+ * they are echoed but have no other effect.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
@@ -9,11 +9,11 @@ import type { Incarnation } from './types.ts';
 
 export interface Candidate {
   readonly incarnation: Incarnation;
-  /** Latest heartbeat on each link, and when it came. */
+  /** The latest heartbeat on each link and its arrival time. */
   readonly heard: readonly ({ readonly sequence: number; readonly at: Millis } | undefined)[];
 }
 
-/** The candidate after a heartbeat that came at `at`. A heartbeat of another incarnation begins a new candidate. */
+/** Updates the candidate with a heartbeat received at `at`. A different incarnation starts a new candidate. */
 export function hearCandidate(
   before: Candidate | undefined,
   { incarnation, sequence }: Heartbeat,
@@ -21,13 +21,13 @@ export function hearCandidate(
   at: Millis,
 ): Candidate {
   const heard = sameIncarnation(before?.incarnation, incarnation) ? [...(before?.heard ?? [])] : [];
-  // A repeated heartbeat does not count.
+  // Duplicates are ignored.
   if (sequence > (heard[link]?.sequence ?? -1)) heard[link] = { sequence, at };
   return { incarnation, heard };
 }
 
-/** When the candidate was last heard on any link; -Infinity when there is none. */
+/** The time of the candidate's last heartbeat on any link, or -Infinity if there is no candidate. */
 export function candidateHeardAt(candidate: Candidate | undefined): Millis {
-  // Links without a heartbeat may be holes, which `map` would leave as they are.
+  // Links without a heartbeat may be array holes, which `map` would skip.
   return Math.max(-Infinity, ...Array.from(candidate?.heard ?? [], (one) => one?.at ?? -Infinity));
 }

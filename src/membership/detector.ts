@@ -1,9 +1,9 @@
 /**
- * Decides which peers are alive, from heartbeats alone.
+ * The failure detector, which decides from heartbeats alone which peers are alive.
  *
- * The detector holds no timer and no socket: the caller hands in heartbeats with the time they came, asks for a verdict
- * when `nextCheck` says so, and carries out what changed. A link counts only in both directions: the peer's heartbeats
- * come, and its echoes show that ours arrive.
+ * The detector has no timers or sockets. The caller passes in heartbeats with their arrival times, calls `check` at the
+ * time given by `nextCheck`, and acts on the changes. A link is up only if it works in both directions: the peer's
+ * heartbeats arrive, and their echoes show that ours arrive too.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
@@ -29,18 +29,18 @@ export interface PeerChange {
   readonly to: PeerState;
   readonly renewed: boolean;
   readonly silentFor: Millis;
-  /** ms for which the peer has heard nothing of this node although it is heard: the links pass one way only. */
+  /** On one-way links, how long the peer has received nothing from this node while its own heartbeats arrive. */
   readonly deafFor?: Millis;
-  /** The peer's kernel answered, on every link that works, that no daemon listens there. */
+  /** On every working link, the peer's kernel reported that no daemon is listening. */
   readonly refused?: true;
 }
 
-/** Result of one heartbeat. `greet`: answer at once, so that both sides find each other without a keepalive's wait. */
+/** The result of one heartbeat. `greet` requests an immediate reply, so that discovery does not take a keepalive. */
 export interface HeardResult {
   readonly verdict: 'accepted' | 'replayed' | 'stale-incarnation' | 'unknown-sender' | 'unproven';
   readonly change: PeerChange | undefined;
   readonly greet: boolean;
-  /** The peer announces another state than before (leaving, a member again ...). */
+  /** The peer's announced state has changed, for example to leaving or back to member. */
   readonly saysAgain: boolean;
 }
 
@@ -52,21 +52,21 @@ interface Peer {
   readonly retired: Incarnation[];
   candidate: Candidate | undefined;
   links: Link[];
-  /** No verdict on the peer's silence before this: it was itself stalled. */
+  /** The peer reported a stall, so missing heartbeats are tolerated until this time. */
   excusedUntil: Millis;
   stoodStill: { readonly for: Millis; readonly at: Millis } | undefined;
-  /** No death verdict before this either: the peer restarts its daemon. */
+  /** The peer is restarting its daemon and is not declared dead before this time. */
   heldUntil: Millis;
-  /** When `check` can next change the state; Infinity: not before the peer is heard; undefined: to be computed. */
+  /** When `check` can next change the state. Infinity means not before a heartbeat; undefined means not computed. */
   due: Millis | undefined;
 }
 
-/** How many former incarnations of a peer are remembered, to recognize recordings of them. */
+/** The number of previous incarnations kept per peer to detect replays. */
 const RETIRED_LIMIT = 64;
-/** How many of our own sending times are remembered, to date echoes. */
+/** The number of send times kept to date echoes. */
 const SENT_LIMIT = 1024;
-/** Most that the 32-bit field holds. A peer that was silent for more than an hour has no round trip. */
-const MOST_KEPT_US = 2 ** 32 - 1;
+/** The maximum of the 32-bit field. No round trip is measured after more than an hour without a heartbeat. */
+const MAX_KEPT_US = 2 ** 32 - 1;
 
 export class Detector {
   readonly #self: { readonly id: NodeId; readonly incarnation: Incarnation };
@@ -91,28 +91,28 @@ export class Detector {
     this.#peers = new Map(peers.map((id) => [id, newPeer(id, linkCount)]));
   }
 
-  /** Notes when a heartbeat of ours left, so that its echo can be dated. */
+  /** Records the send time of a heartbeat, so that its echo can be dated. */
   sent(sequence: number, at: Millis): void {
     this.#sent.set(sequence, at);
     this.#sent.delete(sequence - SENT_LIMIT);
   }
 
-  /** Takes one authentic heartbeat that came on link `link` at `at`. */
+  /** Processes an authenticated heartbeat received on `link` at `at`. */
   heard(heartbeat: Heartbeat, link: number, at: Millis): HeardResult {
     const peer = this.#peers.get(heartbeat.sender);
-    // A heartbeat that was sent on another link says nothing of this one.
+    // A heartbeat that was sent on another link is not evidence for this link.
     if (peer === undefined || link >= this.#linkCount || heartbeat.link !== link)
       return ignored('unknown-sender');
     this.#touched(peer);
     const echo = heartbeat.echoes.find((one) => one.node === this.#self.id);
     const hearsUs = echo !== undefined && sameIncarnation(echo.incarnation, this.#self.incarnation);
-    const saidBefore = peer.heartbeat;
+    const previous = peer.heartbeat;
     let renewed = false;
     if (!sameIncarnation(heartbeat.incarnation, peer.incarnation)) {
-      if (isOver(peer, heartbeat.incarnation)) return ignored('stale-incarnation');
+      if (isSuperseded(peer, heartbeat.incarnation)) return ignored('stale-incarnation');
       const heardUsAt = hearsUs ? this.#sent.get(echo.sequence) : undefined;
       if (heardUsAt === undefined) return this.#unproven(peer, heartbeat, link, at);
-      // A recording of a start that was never heard here: the current incarnation has heard us later.
+      // This is a replay of an incarnation that was never seen here, because the current one has a newer echo.
       if (heardUsAt < latest(peer.links, 'echoedAt')) return ignored('stale-incarnation');
       this.#adopt(peer, heartbeat.incarnation);
       renewed = true;
@@ -148,11 +148,11 @@ export class Detector {
         ? undefined
         : { id: peer.id, from: before, to: peer.state, renewed, silentFor: 0 };
     const says = peer.heartbeat;
-    const saysAgain = says?.state !== saidBefore?.state || says?.toLeave !== saidBefore?.toLeave;
+    const saysAgain = says?.state !== previous?.state || says?.toLeave !== previous?.toLeave;
     return { verdict: 'accepted', change, greet: renewed || !hearsUs, saysAgain };
   }
 
-  /** Judges silence at `now`. Call it when `nextCheck` is due. */
+  /** Checks for missing heartbeats. Call it when `nextCheck` is due. */
   check(now: Millis): readonly PeerChange[] {
     const changes: PeerChange[] = [];
     for (const peer of this.#peers.values()) {
@@ -165,7 +165,7 @@ export class Detector {
       this.#touched(peer);
       const silentFor = now - latest(peer.links, 'heardAt');
       const deafFor = now - latest(peer.links, 'echoedAt');
-      // The last echo is older than the last heartbeat, also of a peer that has just died.
+      // The last echo is always older than the last heartbeat, even for a peer that has just died.
       const oneWay = silentFor <= 2 * this.#timing.keepalive && deafFor < Infinity;
       changes.push({
         id: peer.id,
@@ -206,10 +206,10 @@ export class Detector {
     return { id, from: 'up', to: peer.state, renewed: false, silentFor, refused: true };
   }
 
-  /** Echoes to send at `now` on `link`: the last heartbeat heard there from each peer. */
+  /** Returns the echoes to send on `link`: the last heartbeat received there from each peer. */
   echoes(link: number, now: Millis): readonly Echo[] {
     const echoes: Echo[] = [];
-    // Shorter than deadtime: where both directions fail together, neither side takes the other for one that still hears.
+    // This is shorter than deadtime, so that a link that fails in both directions is not mistaken for a one-way link.
     const { warntime } = this.#timing;
     for (const peer of this.#peers.values()) {
       const state = peer.links[link];
@@ -233,7 +233,7 @@ export class Detector {
     return echoes;
   }
 
-  /** The peer announced that it restarts its daemon: no death verdict before `until`. A later call may shorten that. */
+  /** Defers declaring a restarting peer dead until `until`. A later call may shorten the hold. */
   hold(id: NodeId, until: Millis): void {
     const peer = this.#peers.get(id);
     if (peer === undefined) return;
@@ -255,14 +255,14 @@ export class Detector {
     return this.#shown.peers;
   }
 
-  /** Drops what was computed about a peer: its state changes. */
+  /** Invalidates the cached values for a peer whose state is changing. */
   #touched(peer: Peer): void {
     peer.due = undefined;
     this.#shown = undefined;
   }
 
   #show(peer: Peer, now: Millis): PeerView {
-    // A candidate, which may not hear us, is heard all the same.
+    // A candidate's heartbeats are included even though it may not receive ours.
     const heard = Math.max(latest(peer.links, 'heardAt'), candidateHeardAt(peer.candidate));
     const echoed = latest(peer.links, 'echoedAt');
     const refused = latest(peer.links, 'refusedAt');
@@ -315,7 +315,7 @@ export class Detector {
     return peer.state === 'up' ? Math.min(lateAt, deadAt) : deadAt;
   }
 
-  /** The peer is alive as long as its best link is: heard, and (a keepalive later) hearing. */
+  /** A peer is alive as long as its best link delivers heartbeats and, allowing one more keepalive, echoes. */
   #deadlines(peer: Peer): { readonly lateAt: Millis; readonly deadAt: Millis } {
     const { keepalive, warntime, deadtime, fastDeath } = this.#timing;
     let alive = -Infinity;
@@ -323,15 +323,15 @@ export class Detector {
       if (heardAt === undefined || echoedAt === undefined) continue;
       alive = Math.max(alive, Math.min(heardAt, echoedAt + keepalive));
     }
-    const patience = fastDeath === true && isRefused(peer.links, wasHeard) ? warntime : deadtime;
+    const timeout = fastDeath === true && isRefused(peer.links, wasHeard) ? warntime : deadtime;
     return {
-      // Its first heartbeat after a standstill can't show yet that it hears us.
+      // The peer's first heartbeat after a stall cannot contain a recent echo yet.
       lateAt: Math.max(alive + warntime, peer.excusedUntil),
-      deadAt: Math.max(alive + patience, peer.excusedUntil, peer.heldUntil),
+      deadAt: Math.max(alive + timeout, peer.excusedUntil, peer.heldUntil),
     };
   }
 
-  /** Whether the peer says, on a link that is up, that it hears this node on that one. */
+  /** Whether the peer reports, over any link that is up, that it receives our heartbeats on link `index`. */
   #isHeardOn({ links }: Peer, index: number, now: Millis): boolean {
     const bit = 2 ** index;
     return links.some(
@@ -353,7 +353,7 @@ export class Detector {
 
 /** Converts to the microseconds of an echo. */
 function keptFor(ms: Millis): number {
-  return Math.max(1, Math.min(MOST_KEPT_US, Math.round(ms * 1000)));
+  return Math.max(1, Math.min(MAX_KEPT_US, Math.round(ms * 1000)));
 }
 
 function bitsOf(flags: readonly boolean[]): number {
@@ -361,8 +361,8 @@ function bitsOf(flags: readonly boolean[]): number {
 }
 
 function whyDown(link: Link, half: boolean, deaf: boolean): string {
-  if (half) return 'we hear it, it does not hear us';
-  if (deaf) return 'it hears us, we do not hear it';
+  if (half) return 'one-way link: the peer does not receive heartbeats from this node';
+  if (deaf) return 'one-way link: this node does not receive heartbeats from the peer';
   return link.heardAt === undefined ? 'never heard' : 'not heard';
 }
 
@@ -383,8 +383,8 @@ function newPeer(id: NodeId, linkCount: number): Peer {
   };
 }
 
-/** Whether an incarnation is a former one. Later starts in a boot have higher counts: a lower one is a recording. */
-function isOver(peer: Peer, incarnation: Incarnation): boolean {
+/** Whether an incarnation has been superseded. The count increases within a boot, so a lower count is a replay. */
+function isSuperseded(peer: Peer, incarnation: Incarnation): boolean {
   if (peer.retired.some((old) => sameIncarnation(old, incarnation))) return true;
   const current = peer.incarnation;
   return current?.boot === incarnation.boot && compareIncarnations(incarnation, current) < 0;

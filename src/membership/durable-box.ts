@@ -1,4 +1,4 @@
-/** Durable state of agreement, changed one step at a time; `state` is what has been stored. */
+/** The durable agreement state. Updates are serialized, and `state` always reflects the last completed write. */
 import { type Clock, HostError, type Millis } from '#src/host/ports.ts';
 import { toLedger } from './ledger.ts';
 import type { DurableState, LedgerStore } from './ledger-store.ts';
@@ -9,15 +9,15 @@ export interface DurableBox {
   /** `state.records` by key. */
   readonly ledger: Ledger;
   /**
-   * Whether the ledger has what the cluster knew before. A node that lost its ledger and went on alone has none of that: what the others
-   * tell it later is news to it, and still old.
+   * Whether the ledger contains the cluster's history. A node that lost its ledger and continued alone has no history,
+   * so records that it later receives from other nodes look new although they are old.
    */
   readonly knowsPast: boolean;
-  /** Why the last change could not be stored; undefined when it could. */
+  /** The error from the last write, or undefined if it succeeded. */
   readonly problem: string | undefined;
   /**
-   * Resolves when the changed state is on the disk. Rejects with HostError when it could not be stored, or not within a
-   * deadtime: a disk that hangs must not hold up agreement for ever. What `change` throws is passed on.
+   * Resolves when the new state is on disk. Rejects with HostError if the write fails or takes longer than a deadtime,
+   * because a hung disk must not block agreement indefinitely. Errors thrown by `change` are propagated.
    */
   update(change: (state: DurableState) => DurableState): Promise<void>;
   /** Resolves when no write is in progress; rejects with HostError after a deadtime. */
@@ -36,10 +36,10 @@ export function createDurableBox(
   let writes: Promise<void> = Promise.resolve();
   let problem: string | undefined;
 
-  function inTime(write: Promise<void>): Promise<void> {
+  function withTimeout(write: Promise<void>): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const late = clock.after(deadtime, () => {
-      reject(new HostError('ETIMEDOUT', `the disk did not store the ledger within ${deadtime} ms`));
+      reject(new HostError('ETIMEDOUT', `writing the ledger to disk timed out after ${deadtime} ms`));
     });
     write.then(resolve, reject).finally(late);
     return promise.catch((error: unknown) => {
@@ -71,8 +71,8 @@ export function createDurableBox(
         problem = undefined;
       });
       writes = done.catch(() => undefined);
-      return inTime(done);
+      return withTimeout(done);
     },
-    settled: () => inTime(writes),
+    settled: () => withTimeout(writes),
   };
 }

@@ -1,14 +1,14 @@
 /**
- * Folder of the files that a node must not lose. It also holds a ballast file, given up when the disk is full, so that
- * a failover does not fail for want of a few kilobytes.
+ * The directory for files that a node must not lose. It also holds a ballast file that is deleted when the disk is
+ * full, so that a failover does not fail for lack of a few kilobytes.
  */
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 
 export interface DurableFolder {
   readonly path: string;
-  /** Replaces a file; resolves when it is on the disk. Rejects with HostError: then the old content is there. */
+  /** Replaces a file and resolves when it is on disk. Rejects with HostError, leaving the old content intact. */
   write(name: string, data: Uint8Array): Promise<void>;
-  /** Creates the ballast file if there is room for it; true when it exists. Call it now and then. */
+  /** Creates the ballast file if there is space, and resolves with true if it exists. Call it periodically. */
   layBallast(): Promise<boolean>;
   /** The disk was full, and the ballast file has not been created since. */
   readonly full: boolean;
@@ -30,8 +30,8 @@ export function createDurableFolder(files: Files, path: string, log: Log): Durab
   const ballast = `${path}/${BALLAST}`;
   let laid = false;
   let full = false;
-  /** The log says already that there is no ballast left to give up. */
-  let told = false;
+  /** Whether the missing ballast file has already been logged. */
+  let logged = false;
   let laying: Promise<unknown> = Promise.resolve();
 
   async function lay(): Promise<boolean> {
@@ -41,7 +41,7 @@ export function createDurableFolder(files: Files, path: string, log: Log): Durab
       if (there?.size !== BALLAST_BYTES) await files.writeDurably(ballast, zeros(), 0o600);
       laid = true;
       full = false;
-      told = false;
+      logged = false;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       full = true;
@@ -50,16 +50,16 @@ export function createDurableFolder(files: Files, path: string, log: Log): Durab
     return laid;
   }
 
-  /** Removes the ballast file; throws `why` when there is none. */
-  async function giveUpBallast(file: string, why: unknown): Promise<void> {
-    // Somebody may have deleted it to make room: then it is to be laid again, too.
+  /** Removes the ballast file, or throws `why` if it does not exist. */
+  async function releaseBallast(file: string, why: unknown): Promise<void> {
+    // An operator may have deleted the file to free space. It must be recreated in that case too.
     laid = false;
     if ((await files.stat(ballast)) === undefined) {
-      if (!told) log.error({ file }, 'the disk is full, and nothing more can be stored: make room');
-      told = true;
+      if (!logged) log.error({ file }, 'cannot write state because the disk is full; free up disk space');
+      logged = true;
       throw why;
     }
-    log.error({ file, ballast }, 'the disk is full; giving up the ballast file to store this');
+    log.error({ file, ballast }, 'the disk is full; deleting the ballast file to free space');
     await files.remove(ballast);
   }
 
@@ -72,9 +72,9 @@ export function createDurableFolder(files: Files, path: string, log: Log): Durab
       } catch (error) {
         if (!isDiskFull(error)) throw error;
         full = true;
-        // A ballast file that is just being written may be what fills the disk.
+        // The disk may be full because the ballast file is being written.
         await laying;
-        await giveUpBallast(file, error);
+        await releaseBallast(file, error);
         await files.writeDurably(file, data, 0o600);
       }
     },

@@ -1,6 +1,6 @@
 /**
- * Echoes heartbeats: tells peers which of theirs this node has heard. A lost node that its watchdog is to reset gets no
- * echoes, so that it has no majority; the others reckon with the time since its last one.
+ * Echoes acknowledge the heartbeats that this node has received. A lost node that must be reset by its watchdog gets no
+ * echoes, so that it loses its majority. The other nodes time the reset from the last echo.
  */
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Echo } from '#src/wire/types.ts';
@@ -11,8 +11,8 @@ import type { NodeId } from './types.ts';
 export interface Echoing {
   echoes(link: number, now: Millis): readonly Echo[];
   /**
-   * ms since this node got the last heartbeat of that boot that this daemon has echoed, or is about to echo. At most
-   * the age of this daemon: what an earlier one echoed is older.
+   * Milliseconds since the arrival of the last heartbeat from that boot that this daemon has echoed or is about to echo.
+   * The result is capped at this daemon's uptime, because any echo from a previous daemon is older.
    */
   silence(peer: NodeId, boot: string): Millis;
 }
@@ -23,8 +23,8 @@ export function createEchoing(
   clock: Clock,
 ): Echoing {
   const began = clock.now();
-  /** Arrival of the last heartbeat echoed to each boot of a node: an echo to another boot is no answer to this one. */
-  const told = new Map<string, Millis>();
+  /** The arrival time of the last echoed heartbeat, per node and boot. An echo is valid for only one boot. */
+  const lastEchoed = new Map<string, Millis>();
 
   function echoes(link: number, now: Millis): readonly Echo[] {
     return detector
@@ -34,22 +34,22 @@ export function createEchoing(
 
   return {
     echoes(link, now) {
-      const said = echoes(link, now);
-      for (const echo of said) {
+      const outgoing = echoes(link, now);
+      for (const echo of outgoing) {
         const key = keyOf(echo.node, echo.incarnation.boot);
-        told.set(key, Math.max(told.get(key) ?? began, cameAt(echo, now)));
+        lastEchoed.set(key, Math.max(lastEchoed.get(key) ?? began, arrivalTime(echo, now)));
       }
-      return said;
+      return outgoing;
     },
     silence(peer, boot) {
       const now = clock.now();
-      // Heartbeats heard by now are echoed with the next one.
+      // Heartbeats that have already arrived will be echoed in our next heartbeat.
       const links = detector.peer(peer, now)?.links ?? [];
       const due = links
         .flatMap((_, link) => echoes(link, now))
         .filter(({ node, incarnation }) => node === peer && incarnation.boot === boot)
-        .map((echo) => cameAt(echo, now));
-      return now - Math.max(began, told.get(keyOf(peer, boot)) ?? began, ...due);
+        .map((echo) => arrivalTime(echo, now));
+      return now - Math.max(began, lastEchoed.get(keyOf(peer, boot)) ?? began, ...due);
     },
   };
 }
@@ -58,6 +58,6 @@ function keyOf(node: NodeId, boot: string): string {
   return `${node} ${boot}`;
 }
 
-function cameAt({ keptUs }: Echo, now: Millis): Millis {
+function arrivalTime({ keptUs }: Echo, now: Millis): Millis {
   return now - (keptUs ?? 0) / 1000;
 }

@@ -11,7 +11,7 @@ export function sameMember(a: Member, b: Member): boolean {
 }
 
 export function includesMember(members: readonly Member[], member: Member): boolean {
-  // A plain loop: this runs for every peer with every look at the view to propose.
+  // This is a plain loop because it runs for every peer each time a proposal is considered.
   for (const other of members) if (sameMember(other, member)) return true;
   return false;
 }
@@ -20,7 +20,7 @@ export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean
   return a.length === b.length && a.every((member) => includesMember(b, member));
 }
 
-/** Every member once, in the order of ids (then incarnations, so that equal sets look equal). */
+/** The union of the groups, sorted by ID and then by incarnation so that equal sets compare equal. */
 export function uniteMembers(...groups: readonly (readonly Member[])[]): readonly Member[] {
   const all = new Map(groups.flat().map((member) => [memberKey(member), member]));
   return [...all.values()].sort((a, b) => a.id - b.id || compareIncarnations(a.incarnation, b.incarnation));
@@ -30,7 +30,7 @@ function memberKey(member: Member): string {
   return `${member.id}/${member.incarnation.boot}/${member.incarnation.count}`;
 }
 
-/** A total order with no meaning beyond breaking ties the same way everywhere. */
+/** An arbitrary total order that breaks ties identically on all nodes. */
 export function compareIncarnations(a: Incarnation, b: Incarnation): number {
   if (a.boot !== b.boot) return a.boot < b.boot ? -1 : 1;
   return a.count - b.count;
@@ -50,7 +50,7 @@ export function compareStamps(a: Stamp, b: Stamp): number {
   return compareEpochs(a.epoch, b.epoch) || a.version - b.version;
 }
 
-/** `12.2`, number and proposer: for logs and status. */
+/** Formats an epoch for logs and status as number and proposer, such as `12.2`. */
 export function showEpoch(epoch: Epoch | undefined): string {
   return epoch === undefined ? 'none' : `${epoch.number}.${epoch.proposer}`;
 }

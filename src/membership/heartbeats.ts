@@ -1,4 +1,4 @@
-/** Sends this node's heartbeats on every link each keepalive, and receives those of the others. */
+/** Sends this node's heartbeats on every link once per keepalive, and receives the peers' heartbeats. */
 
 import { COMMON_ID } from '#src/config/key-file.ts';
 import {
@@ -21,9 +21,9 @@ import type { HeartbeatLink, Member, NodeId } from './types.ts';
 
 /** Health of this node since its last heartbeat. */
 export interface Health {
-  /** Longest time that its event loop stood still. */
+  /** The longest event loop stall. */
   readonly pausedMs: Millis;
-  /** Datagrams that its kernel did not send. */
+  /** The number of datagrams that the kernel failed to send. */
   readonly failedSends: number;
 }
 
@@ -31,7 +31,7 @@ export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' 
   readonly self: Member;
   readonly links: readonly HeartbeatLink[];
   readonly keepalive: Millis;
-  /** A longer standstill of this node is remembered. */
+  /** Local stalls longer than this are recorded. */
   readonly warntime: Millis;
   readonly sealer: Sealer;
   /** Default: decodeHeartbeat. */
@@ -40,28 +40,28 @@ export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' 
   readonly turned: () => void;
   readonly sent: (sequence: number, at: Millis) => void;
   readonly refused: (peer: NodeId, link: number) => void;
-  /** Takes an authentic heartbeat; returns whether it counts. */
+  /** Processes an authenticated heartbeat and returns whether it was accepted. */
   readonly heard: (heartbeat: Heartbeat, link: number, at: Millis) => boolean;
-  /** Long packets seem to get lost on that link to the peer. */
+  /** Called when that link to the peer appears to drop large packets. */
   readonly narrowed: (peer: NodeId, link: number) => void;
 }
 
 export interface HeartbeatExchange {
-  /** Binds the links and begins to send. Rejects with HostError; see Binding. */
+  /** Binds the links and starts sending. Rejects with HostError; see Binding. */
   start(): Promise<void>;
-  /** Links on which this node does not send yet, and why. */
+  /** The links that are not bound yet, with the reason for each. */
   readonly unbound: ReadonlyMap<number, string>;
-  /** Sends an extra heartbeat to one peer on one link now; not more often than every GREET_GAP_MS. */
+  /** Sends an extra heartbeat to one peer on one link, at most once per GREET_GAP_MS. */
   greet(peer: NodeId, link: number): void;
   /** Sends a heartbeat to all peers now, because its content has changed. */
   sendNow(): void;
-  /** The same peers; their links tell of refused datagrams, when down, and of long packets that get lost. */
+  /** Annotates the peers' links with rejected datagrams (for links that are down) and dropped large packets. */
   explain(peers: readonly PeerView[]): readonly PeerView[];
-  /** Fingerprint of the key that sealed that peer's last heartbeat. */
+  /** The fingerprint of the key that authenticated the peer's last heartbeat. */
   keyOf(peer: NodeId): number | undefined;
   readonly paths: Pick<PathMtu, 'short' | 'isWide'>;
   stop(): void;
-  /** Datagrams since the start, and the longest time that this node stood still. */
+  /** Datagram counters and the longest local stall since startup. */
   readonly counts: {
     readonly sent: number;
     readonly received: number;
@@ -69,15 +69,15 @@ export interface HeartbeatExchange {
     readonly failed: number;
     readonly longestPause: Millis;
   };
-  /** The last time that this node stood still for longer than warntime; undefined when it did not. */
+  /** The last local stall longer than warntime, if any. */
   readonly stoodStill: StoodStill | undefined;
 }
 
 const GREET_GAP_MS = 20;
-/** One warning about a link per this time; it would be one per keepalive otherwise. */
+/** The minimum interval between warnings about a link, which would otherwise repeat every keepalive. */
 const WARN_GAP_MS = 60_000;
 
-/** Bytes around a heartbeat: headers of IP and UDP, the seal, and the tag and length of the padding. */
+/** The bytes added to a heartbeat by the IP and UDP headers, encryption, and the padding's tag and length. */
 function overheadOf({ host }: Address): number {
   return (host.includes(':') ? 40 : 20) + 8 + SEAL_BYTES + 5;
 }
@@ -104,7 +104,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     (echo) => echo.node === deps.self.id && sameIncarnation(echo.incarnation, deps.self.incarnation),
   );
 
-  /** Sends a heartbeat on a link, to all its peers or `only` one. `length`: bytes to pad the packet to, 0 for none. */
+  /** Sends a heartbeat on a link, to all peers or `only` one. A nonzero `length` pads the packet to that size. */
   function send(link: number, only?: NodeId, length = 0): void {
     const socket = sockets.get(link);
     const { peers, local } = links[link] as HeartbeatLink;
@@ -142,7 +142,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     failedSends = 0;
   }
 
-  /** Sends the padded heartbeats that are due. Plain ones that follow at once show whether only long ones get lost. */
+  /** Sends the padded heartbeats that are due. The normal ones that follow show whether only large packets are lost. */
   function measure(): void {
     for (const [link, { peers }] of links.entries())
       for (const peer of sockets.has(link) ? peers.keys() : []) {
@@ -162,7 +162,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     deps.turned();
     measure();
     sendAll();
-    // After a stall of more than a keepalive: no burst to catch up.
+    // After a stall longer than a keepalive, do not send a burst to catch up.
     due = Math.max(due + keepalive, now);
     cancel = clock.after(due - now, tick);
   }
@@ -173,7 +173,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     const heard = plain === undefined ? undefined : (deps.readHeartbeat ?? decodeHeartbeat)(plain);
     if (heard === undefined) {
       counts.refused++;
-      refusals.note(link, from, clock.now(), whyUnread(packet, plain !== undefined));
+      refusals.note(link, from, clock.now(), rejectionReason(packet, plain !== undefined));
       return;
     }
     const key = deps.sealer.sealedWith(packet);
@@ -182,8 +182,8 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     if (paths.heard(heard, link)) deps.narrowed(heard.sender, link);
   }
 
-  function whyUnread(packet: Uint8Array, isOpened: boolean): RefusedFor {
-    // A packet that our key opens, or whose format is newer, does not come of a wrong key.
+  function rejectionReason(packet: Uint8Array, isOpened: boolean): RefusedFor {
+    // The key cannot be blamed if it decrypts the packet or if the packet has a newer format.
     if (isOpened || isOfLaterFormat(packet)) return 'later-version';
     const id = keyIdOf(packet);
     if (id === undefined || id === COMMON_ID) return 'wrong-key';
@@ -204,7 +204,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     warn(
       `failed ${link.name} ${code}`,
       { link: link.name, code, error: message },
-      'a link could not be used',
+      'network error on a heartbeat link',
     );
   }
 

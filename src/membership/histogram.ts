@@ -1,12 +1,12 @@
-/** Counts durations in fixed buckets: bounded memory however long a daemon runs, for a few percent of precision. */
+/** Counts durations in fixed buckets, which bounds memory use at the cost of a few percent of precision. */
 import type { Millis } from '#src/host/ports.ts';
 
 export interface Quantiles {
   readonly count: number;
-  /** Median, as the upper bound of its bucket, at most `max`; ms. `p99` likewise. */
+  /** Like `p99`, this is the upper bound of the bucket, capped at `max`. */
   readonly p50: Millis;
   readonly p99: Millis;
-  /** Longest duration, exact. */
+  /** The exact maximum. */
   readonly max: Millis;
 }
 
@@ -15,7 +15,7 @@ export interface Histogram {
   quantiles(): Quantiles;
 }
 
-/** Buckets grow by this factor, from FIRST_MS on: the last one begins at about 7 min. */
+/** Buckets start at FIRST_MS and grow by this factor, so the last one starts at about 7 minutes. */
 const GROWTH = 1.25;
 const FIRST_MS = 0.05;
 const BUCKETS = 72;
@@ -34,8 +34,8 @@ export function createHistogram(): Histogram {
   function quantile(part: number): Millis {
     const wanted = Math.ceil(count * part);
     let seen = 0;
-    for (const [bucket, inIt] of counts.entries()) {
-      seen += inIt;
+    for (const [bucket, bucketCount] of counts.entries()) {
+      seen += bucketCount;
       if (seen >= wanted && seen > 0) return Math.min(max, FIRST_MS * GROWTH ** bucket);
     }
     return max;

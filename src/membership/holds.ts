@@ -1,41 +1,41 @@
 /**
- * Holds: which peers restart their daemon, and how long the others wait for that. Pure.
+ * Tracks which peers are restarting their daemon and how long the cluster waits for them.
  *
- * A hold begins when an incarnation first announces that it restarts, once. It ends when the next incarnation is a
- * member, or by time: `restart_hold` after the announcement, or `initdead` after the next incarnation was first heard,
- * as that one may take long to probe its services. It also ends when the host falls silent for a deadtime: a host whose
- * daemon is away still answers that nothing listens there, and one without power does not. A firewall may drop such
- * answers, so silence says nothing before the first of them has come.
+ * A hold starts when an incarnation first announces a restart. It ends when the next incarnation becomes a member, or
+ * on a timeout: `restart_hold` after the announcement, or `initdead` after the next incarnation's first heartbeat,
+ * because probing services can be slow. It also ends if the host stops responding for a deadtime. A host without a
+ * daemon still reports that the port is closed, whereas a host without power does not. A firewall may drop those
+ * reports, so this rule applies only after the first one has arrived.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from './epoch.ts';
 import type { Incarnation, Member, NodeId } from './types.ts';
 
 export interface Hold {
-  /** Begin, monotonic ms. */
+  /** The start, in monotonic ms. */
   readonly since: Millis;
-  /** Latest end, monotonic ms. */
+  /** The deadline, in monotonic ms. */
   readonly until: Millis;
 }
 
 export interface Holds {
-  /** An incarnation announces that it restarts. Returns the hold that begins; undefined when it has had its one. */
+  /** Starts a hold for an incarnation that announces a restart. Returns undefined if it has already had one. */
   begin(peer: Member, at: Millis): Hold | undefined;
-  /** An incarnation has been heard; `isMember`: in a view. */
+  /** Records a heartbeat from an incarnation. `isMember` is true if it is in a view. */
   heard(peer: Member, isMember: boolean, at: Millis): void;
   /**
-   * The peer's host gives a sign of life: its kernel answers that nothing listens there, or `speaker` is heard. Returns
-   * until when that counts; undefined when that peer has no hold, or the speaker is the incarnation that ends.
+   * Records a sign of life from the peer's host: a closed-port report or a heartbeat from `speaker`. Returns when that
+   * evidence expires, or undefined if the peer has no hold or `speaker` is the exiting incarnation.
    */
   signs(peer: NodeId, at: Millis, speaker?: Incarnation): Millis | undefined;
-  /** The hold of that peer; undefined when there is none, or it is over. */
+  /** The peer's current hold, if any. */
   of(peer: NodeId, now: Millis): Hold | undefined;
 }
 
 interface State extends Hold {
   readonly incarnation: Incarnation;
   readonly returned: Incarnation | undefined;
-  /** End of the hold without another sign of life of the host; Infinity before the first. */
+  /** When the hold ends unless the host shows another sign of life. Infinity before the first sign. */
   readonly silentAt: Millis;
 }
 

@@ -1,4 +1,4 @@
-/** This run of the daemon: the kernel's boot id, and a start counter that grows on disk. */
+/** Identifies this run of the daemon by the kernel's boot ID and a persistent start counter. */
 import type { Files } from '#src/host/ports.ts';
 import type { DurableFolder } from './durable-folder.ts';
 import type { Incarnation } from './types.ts';
@@ -6,20 +6,20 @@ import type { Incarnation } from './types.ts';
 const NAME = 'starts';
 
 /**
- * Counts this start; it is on the disk when this resolves. `known` are the incarnations of this node that the ledger
- * tells of: where the counter is lost, counting goes on after them. Rejects with HostError when that is impossible.
+ * Increments the start counter and resolves when it is on disk. `known` lists this node's incarnations in the ledger,
+ * from which counting resumes if the counter was lost. Rejects with HostError if the counter cannot be updated.
  */
 export async function nextIncarnation(
   files: Files,
-  folder: DurableFolder,
+  directory: DurableFolder,
   bootId: string,
   known: readonly Incarnation[] = [],
 ): Promise<Incarnation> {
-  const text = Buffer.from((await files.read(`${folder.path}/${NAME}`)) ?? '').toString('latin1');
-  // A torn or foreign file counts as none. A count that was used before in this boot would pass for the old daemon.
+  const text = Buffer.from((await files.read(`${directory.path}/${NAME}`)) ?? '').toString('latin1');
+  // A torn or unrecognized file is ignored. Reusing a count within one boot would impersonate the previous daemon.
   const last = /^\d{1,9}\n$/.test(text) ? Number(text) : 0;
   const used = known.filter(({ boot }) => boot === bootId).map(({ count }) => count);
   const count = Math.max(last, ...used) + 1;
-  await folder.write(NAME, Buffer.from(`${count}\n`));
+  await directory.write(NAME, Buffer.from(`${count}\n`));
   return { boot: bootId, count };
 }

@@ -1,4 +1,4 @@
-/** Checks whether new keys can be used now without cutting off any node of the cluster. Pure. */
+/** Checks whether new keys can be applied without cutting off any node. */
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { isHeard } from './peer-machine.ts';
 import type { PeerView } from './peer-view.ts';
@@ -6,13 +6,13 @@ import type { NodeId } from './types.ts';
 
 export interface PeerKeys {
   readonly name: string;
-  /** Fingerprints of the keys it accepts; undefined when it does not say. */
+  /** The fingerprints of the keys that the peer accepts, if it reports them. */
   readonly accepts: readonly number[] | undefined;
-  /** Fingerprint of the key that sealed its last heartbeat; undefined when none of ours did. */
+  /** The fingerprint of the key that authenticated the peer's last heartbeat, if it was one of ours. */
   readonly sends: number | undefined;
 }
 
-/** Keys of all peers that are heard. */
+/** Returns the keys of all live peers. */
 export function keysOfPeers(
   membership: { peers(): readonly PeerView[]; keyOf(id: NodeId): number | undefined },
   nodeName: (id: NodeId) => string,
@@ -27,7 +27,7 @@ export function keysOfPeers(
     }));
 }
 
-/** Reasons why the new keys can't be used yet, one line each, with the way out. `peers`: those that are heard. */
+/** Returns one line, including the remedy, for each reason why the new keys cannot be used with the live `peers`. */
 export function rotationObjections(
   now: ClusterKeys,
   next: ClusterKeys,
@@ -38,15 +38,15 @@ export function rotationObjections(
     const objections: string[] = [];
     if (accepts !== undefined && !accepts.includes(next.sending.fingerprint)) {
       objections.push(
-        `key ${next.sending.id} is to be used for sending, but ${name} does not accept it yet: ` +
-          `add it to the key file there and run picket reload there first`,
+        `key ${next.sending.id} would be used for sending, but ${name} does not accept it yet. ` +
+          `First add it to the key file on ${name} and run picket reload there`,
       );
     }
     if (sends !== undefined && !kept.has(sends)) {
       const id = now.accepted.find(({ fingerprint }) => fingerprint === sends)?.id;
       objections.push(
-        `key ${id} is to be removed, but ${name} still sends with it: ` +
-          `make another one the first there and run picket reload there first`,
+        `key ${id} would be removed, but ${name} still sends with it. ` +
+          `First move another key to the top of the key file on ${name} and run picket reload there`,
       );
     }
     return objections;

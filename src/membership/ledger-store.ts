@@ -1,9 +1,9 @@
 /**
- * Stores what a node must not forget: the promised epoch, the members promised, the installed view, the ledger.
+ * Persists the promised epoch, the promised members, the installed view and the ledger.
  *
- * The store is one file, replaced as a whole. A torn or corrupt file is kept aside and the node goes on as one that
- * knows nothing, which makes it wait for the others. A file of a later format is neither: it says what operators have
- * restricted, so the node does not begin without it.
+ * The store is a single file that is replaced atomically. A torn or corrupt file is moved aside, and the node starts
+ * with empty state, which makes it wait for the other nodes. A file in a newer format is not corrupt. It contains
+ * operators' directives, so the node refuses to start without it.
  */
 import type { Files, Log } from '#src/host/ports.ts';
 import { valueText } from '#src/wire/epochs.ts';
@@ -31,41 +31,41 @@ export const NOTHING_KNOWN: DurableState = {
 
 export interface LedgerStore {
   /**
-   * Reads the file; `problem` tells in words what was wrong with it, and where it was kept. Rejects with
-   * LaterFormatError, and with HostError when the file can't be read.
+   * Reads the file. If it was corrupt, `problem` describes that and names the backup. Rejects with LaterFormatError,
+   * or with HostError if the file cannot be read.
    */
   load(): Promise<{ readonly state: DurableState; readonly problem: string | undefined }>;
-  /** Resolves when the state is on the disk. Rejects with HostError: then the old one is there. One call at a time. */
+  /** Resolves when the state is on disk. Rejects with HostError, keeping the old state. Calls must not overlap. */
   save(state: DurableState): Promise<void>;
 }
 
 const TITLE = 'picket-ledger';
 const FORMAT = 1;
 const NAME = 'ledger';
-const OTHERWISE =
-  'or, only while another node of the cluster runs: move the file away, and this node learns everything from that one';
+const ALTERNATIVE_REMEDY =
+  'or, only if another cluster node is running, move the file aside so that this node recovers its state from that node';
 
-export function createLedgerStore(files: Files, folder: DurableFolder, log: Log): LedgerStore {
-  const path = `${folder.path}/${NAME}`;
+export function createLedgerStore(files: Files, directory: DurableFolder, log: Log): LedgerStore {
+  const path = `${directory.path}/${NAME}`;
   return {
     async load() {
       const bytes = await files.read(path);
       if (bytes === undefined) return { state: NOTHING_KNOWN, problem: undefined };
       const stored = readStored(TITLE, FORMAT, bytes);
-      if (stored.kind === 'later') throw new LaterFormatError(path, FORMAT, stored.later, OTHERWISE);
+      if (stored.kind === 'later') throw new LaterFormatError(path, FORMAT, stored.later, ALTERNATIVE_REMEDY);
       if (stored.kind === 'whole') return { state: asState(stored.value), problem: undefined };
-      const kept = await keepAside(files, folder.path);
-      log.error(
-        { file: path, kept },
-        'the ledger file is corrupt; this node goes on as one that knows nothing',
-      );
-      return { state: NOTHING_KNOWN, problem: `the ledger file ${path} was corrupt; it is kept as ${kept}` };
+      const kept = await moveAside(files, directory.path);
+      log.error({ file: path, kept }, 'the ledger file is corrupt; starting with an empty ledger');
+      return {
+        state: NOTHING_KNOWN,
+        problem: `the ledger file ${path} was corrupt and has been moved to ${kept}`,
+      };
     },
-    save: (state) => folder.write(NAME, encode(state)),
+    save: (state) => directory.write(NAME, encode(state)),
   };
 }
 
-/** JSON of each record. Records are never changed in place, and most are the same from one save to the next. */
+/** Caches the JSON of each record. Records are immutable, and most do not change between saves. */
 const written = new WeakMap<LedgerRecord, string>();
 
 function writeRecord(record: LedgerRecord): string {
@@ -82,7 +82,7 @@ export function encode({ records, ...head }: DurableState): Uint8Array {
   return writeStored(TITLE, FORMAT, body);
 }
 
-/** Undefined for anything that was not written whole by `encode`. */
+/** Returns undefined for anything but the complete output of `encode`. */
 export function decode(bytes: Uint8Array): DurableState | undefined {
   const stored = readStored(TITLE, FORMAT, bytes);
   return stored.kind === 'whole' ? asState(stored.value) : undefined;
@@ -93,11 +93,11 @@ function asState(value: unknown): DurableState {
   return { promised, known, view, version, records };
 }
 
-async function keepAside(files: Files, folder: string): Promise<string> {
-  const names = new Set(await files.list(folder));
+async function moveAside(files: Files, directory: string): Promise<string> {
+  const names = new Set(await files.list(directory));
   let number = 1;
   while (names.has(`${NAME}.corrupt.${number}`)) number++;
-  const kept = `${folder}/${NAME}.corrupt.${number}`;
-  await files.rename(`${folder}/${NAME}`, kept);
+  const kept = `${directory}/${NAME}.corrupt.${number}`;
+  await files.rename(`${directory}/${NAME}`, kept);
   return kept;
 }

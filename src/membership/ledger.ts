@@ -1,8 +1,7 @@
-/** The replicated ledger as a map of stamped records, and how two ledgers become one. Pure. */
+/** The replicated ledger as a map of stamped records, and the rules for merging ledgers. */
 import { compareStamps } from './epoch.ts';
 import type { Ledger, LedgerRecord, NodeId, NodeRecord } from './types.ts';
 
-/** Records as a map by their keys. */
 export function toLedger(records: readonly LedgerRecord[]): Ledger {
   return new Map(records.map((record) => [record.key, record]));
 }
@@ -11,7 +10,7 @@ export function nodeKey(id: NodeId): string {
   return `node:${id}`;
 }
 
-/** Ledger that all members of the view have stored, as its coordinator knows it; others may be a change ahead. */
+/** The ledger that the coordinator knows all members have stored. Members may be one change ahead. */
 export function ledgerInForce(agreement: {
   readonly ledger: Ledger;
   readonly ledgerBeforeDoubt: Ledger | undefined;
@@ -19,7 +18,7 @@ export function ledgerInForce(agreement: {
   return agreement.ledgerBeforeDoubt ?? agreement.ledger;
 }
 
-/** The standing of a node as the ledger has it. A node that the ledger does not know was never a member. */
+/** Returns a node's standing. A node without a record has never been a member. */
 export function nodeRecord(ledger: Ledger, id: NodeId): NodeRecord {
   const value = ledger.get(nodeKey(id))?.value;
   return isNodeRecord(value)
@@ -27,7 +26,7 @@ export function nodeRecord(ledger: Ledger, id: NodeId): NodeRecord {
     : { standing: 'never', incarnation: undefined, since: 0, why: 'never seen' };
 }
 
-/** Nodes that are lost: what they ran starts nowhere else before they are proven off. */
+/** Returns the lost nodes. Their services cannot start elsewhere until they are confirmed off. */
 export function lostAmong<T extends { readonly id: NodeId }>(
   nodes: readonly T[],
   ledger: Ledger,
@@ -39,7 +38,7 @@ function isNodeRecord(value: unknown): value is NodeRecord {
   return typeof value === 'object' && value !== null && 'standing' in value;
 }
 
-/** Applies changes on top: later ones win, a `null` value removes. */
+/** Applies changes in order. A `null` value removes the record. */
 export function applyChanges(ledger: Ledger, changes: readonly LedgerRecord[]): Ledger {
   const next = new Map(ledger);
   for (const change of changes) {
@@ -49,7 +48,7 @@ export function applyChanges(ledger: Ledger, changes: readonly LedgerRecord[]): 
   return next;
 }
 
-/** Merges ledgers: per record the higher stamp wins, but a proof that a node is down says nothing of a later start. */
+/** Merges ledgers. The higher stamp wins, except that proof that a node is down never overrides a later start. */
 export function mergeLedgers(ledgers: readonly Ledger[]): Ledger {
   const merged = new Map<string, LedgerRecord>();
   for (const record of ledgers.flatMap((ledger) => [...ledger.values()])) {
@@ -65,9 +64,9 @@ function beats(record: LedgerRecord, other: LedgerRecord): boolean {
 }
 
 /**
- * Whether a record proves that an earlier start of the node was down, and `other` tells of a later one. Its stamp may
- * be higher all the same: a node that was alone may have counted its epochs further than those who took the later start
- * in.
+ * Whether a record proves that an earlier incarnation was down while `other` describes a later one. The old record can
+ * still have the higher stamp, because an isolated node may have advanced its epoch further than the nodes that
+ * admitted the later incarnation.
  */
 function isOldProof({ key, value }: LedgerRecord, other: LedgerRecord): boolean {
   if (!key.startsWith('node:') || !isNodeRecord(value) || !isNodeRecord(other.value)) return false;
@@ -75,7 +74,7 @@ function isOldProof({ key, value }: LedgerRecord, other: LedgerRecord): boolean 
   return (value.incarnation?.count ?? 0) < (other.value.incarnation?.count ?? 0);
 }
 
-/** Keys of `after` whose values differ from `before`: what a change of `before` into `after` consists of. */
+/** Returns the keys of `after` whose values differ from `before`. */
 export function changedKeys(before: Ledger, after: ReadonlyMap<string, unknown>): readonly string[] {
   return [...after.keys()].filter(
     (key) => JSON.stringify(before.get(key)?.value) !== JSON.stringify(after.get(key)),

@@ -1,8 +1,8 @@
 /**
- * Measures how fast and how regularly heartbeats come on each link, and which warntime and deadtime would fit that.
+ * Measures heartbeat latency and jitter on each link, and recommends a warntime and deadtime.
  *
- * A heartbeat's echo says how long it was on the way there and back, less the time that the peer kept it; the gap to
- * the heartbeat before says how late it was.
+ * An echo gives the round-trip time after subtracting the time that the peer held it. The interval since the previous
+ * heartbeat gives the jitter.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { createHistogram, type Quantiles } from './histogram.ts';
@@ -13,16 +13,16 @@ export interface LinkTiming {
   /** Position of the link in the configuration. */
   readonly link: number;
   readonly roundTrip: Quantiles;
-  /** How much later than a keepalive each heartbeat came after the one before. */
+  /** The amount by which the interval between heartbeats exceeded the keepalive. */
   readonly late: Quantiles;
 }
 
 export interface Timings {
-  /** A heartbeat of that peer came on that link; `before`: when the last one did. */
+  /** Records a heartbeat. `before` is the arrival time of the previous one on that link. */
   heard(peer: NodeId, link: number, at: Millis, before: Millis | undefined): void;
-  /** The peer echoed the heartbeat sent at `sentAt`, for the first time, and had kept it for `kept` ms. */
+  /** Records the first echo of the heartbeat sent at `sentAt`, which the peer held for `kept` ms. */
   echoed(peer: NodeId, link: number, at: Millis, sentAt: Millis, kept: Millis): void;
-  /** Timing of every link on which anything was heard. */
+  /** The timing of every link that has received a heartbeat. */
   all(): readonly LinkTiming[];
 }
 
@@ -43,7 +43,7 @@ export function createTimings(keepalive: Millis, deadtime: Millis): Timings {
 
   return {
     heard(peer, link, at, before) {
-      // A silence of a deadtime says nothing of a link that works.
+      // A gap of a deadtime is an outage, not jitter.
       if (before !== undefined && at - before < deadtime)
         linkOf(peer, link).late.add(at - before - keepalive);
     },
@@ -69,28 +69,28 @@ export interface TimingProposal {
   readonly deadtime: Millis;
 }
 
-/** Fewer heartbeats than this say too little. */
-const ENOUGH = 100;
+/** The minimum number of heartbeats for a meaningful measurement. */
+const MIN_SAMPLES = 100;
 const SHORTEST_DEADTIME = 100;
 
 /**
- * Proposed warntime: twice the longest gap that was seen while all was well, so that a warning means something.
- * Proposed deadtime: twice that again, and never less than three keepalives. `longestPause` is that of this node's own
- * event loop; a node that pauses must not be called dead by the others. Undefined before enough was measured.
+ * Recommends a warntime of twice the longest gap seen in normal operation, so that warnings are meaningful, and a
+ * deadtime of twice the warntime but at least three keepalives. `longestPause` is this node's longest event loop stall,
+ * which must not get it declared dead. Returns undefined until there are enough samples.
  */
 export function proposeTiming(
   links: readonly LinkTiming[],
   keepalive: Millis,
   longestPause: Millis,
 ): TimingProposal | undefined {
-  const measured = links.filter(({ late }) => late.count >= ENOUGH);
+  const measured = links.filter(({ late }) => late.count >= MIN_SAMPLES);
   if (measured.length === 0) return undefined;
   const gap = keepalive + Math.max(longestPause, ...measured.map(({ late }) => late.max));
   const warntime = roundUp(2 * gap);
   return { warntime, deadtime: Math.max(SHORTEST_DEADTIME, roundUp(Math.max(2 * warntime, 3 * keepalive))) };
 }
 
-/** Rounds up to two digits: 1234 becomes 1300. */
+/** Rounds up to two significant digits, so 1234 becomes 1300. */
 function roundUp(ms: Millis): Millis {
   const step = 10 ** Math.max(0, Math.floor(Math.log10(Math.max(ms, 1))) - 1);
   return Math.ceil(ms / step) * step;

@@ -1,4 +1,4 @@
-/** Finds the nodes to fence: known members that are not in the new view, without proof that they run nothing. Pure. */
+/** Finds the nodes to fence: known members that are missing from the new view and may still be running services. */
 import { includesMember, sameIncarnation } from './epoch.ts';
 import { nodeRecord } from './ledger.ts';
 import type { Ledger, Member, NodeId, NodeRecord } from './types.ts';
@@ -9,15 +9,15 @@ export interface LostInput {
   readonly members: readonly Member[];
   readonly ledger: Ledger;
   /**
-   * Set for the first view after a start: stored proofs about missing nodes are not trusted, as those may have gone on
-   * without us. Every configured node that is neither here nor confirmed down counts as missing.
+   * Set for the first view after startup. Stored evidence about missing nodes is not trusted, because they may have
+   * continued without this node. Every configured node that is neither present nor confirmed down is treated as missing.
    */
   readonly startUp:
     | { readonly configured: readonly NodeId[]; readonly confirmedDown: readonly NodeId[] }
     | undefined;
 }
 
-/** Ids of the nodes to fence, in order. */
+/** Returns the sorted IDs of the nodes to fence. */
 export function findLost(input: LostInput): readonly NodeId[] {
   const { known, members, ledger, startUp } = input;
   const present = new Set(members.map((member) => member.id));
@@ -40,7 +40,7 @@ export function findLost(input: LostInput): readonly NodeId[] {
   return [...lost].sort((a, b) => a - b);
 }
 
-/** Whether a record proves that this very incarnation is down; one about an earlier incarnation does not. */
+/** Whether a record proves that this exact incarnation is down. A record about an earlier one does not. */
 function isProvenDown(record: NodeRecord, member: Member): boolean {
   const isDown = record.standing === 'fenced' || record.standing === 'left';
   return isDown && sameIncarnation(record.incarnation, member.incarnation);

@@ -1,4 +1,4 @@
-/** Configuration and dependencies of membership, and the delegate through which it asks its node. */
+/** The configuration and dependencies of membership, and the delegate through which it calls the node. */
 import type { HeartbeatConfig } from '#src/config/model.ts';
 import type { Host, Kernel, Log } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -30,21 +30,21 @@ export interface MembershipDelegate
   votePromised?(): boolean;
   /** Whether the active view has quorum, so that a view formed now can record who is lost. Default: true. */
   quorate?(): boolean;
-  /** This daemon came back so soon that nobody can have gone on without its node; see cluster/life-sign.ts. */
+  /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/life-sign.ts. */
   resumes?(): boolean;
-  /** Answers requests that are not about agreement. Must not reject. */
+  /** Handles requests other than agreement messages. Must not reject. */
   handle(from: Member, request: Request): Promise<Reply>;
   peerChanged(change: PeerChange): void;
-  /** A peer's heartbeats announce another state than before: it leaves, it stays after all ... */
+  /** The state in a peer's heartbeats has changed, for example to leaving or back to member. */
   peerSaysAgain(peer: NodeId): void;
-  /** This node is to leave, and can't yet. */
+  /** Whether this node has been asked to leave but cannot do so yet. */
   toLeave?(): boolean;
   feedsBmc?(): boolean;
-  /** This node doubts itself, see StallCheck: nothing that is queued may be begun. */
+  /** This node has stalled (see StallCheck), so queued operations must not start. */
   doubting?(): void;
-  /** Whether a peer must not learn that it is heard. */
+  /** Whether echoes must be withheld from a peer. */
   unanswered?(peer: Member): boolean;
-  /** Why a peer must not be a member now (it is being fenced, or is to be). `led`: why not to follow its proposals. */
+  /** Returns why a peer is barred from membership (pending fencing) or, with `led`, why its proposals are rejected. */
   barred(peer: Member, as?: 'led'): string | undefined;
 }
 
@@ -59,7 +59,7 @@ export interface MembershipDeps {
   readonly initial: DurableState;
   readonly delegate: MembershipDelegate;
   readonly ports: Pick<Host, 'clock' | 'random' | 'datagrams' | 'sessions'> & {
-    /** Absent where the links' carriers can't be read. */
+    /** Absent if link carrier states cannot be read. */
     readonly kernel?: Pick<Kernel, 'carrier' | 'mtu'>;
   };
   readonly log: Log;

@@ -1,7 +1,7 @@
 /**
- * Membership of this node: heartbeats, failure detection, sessions and agreement put together.
+ * Combines heartbeats, failure detection, sessions and agreement.
  *
- * Membership decides who is in the view and keeps the ledger; what to do with a view is the delegate's business.
+ * Membership decides which nodes are in the view and maintains the ledger. The delegate acts on the view.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -192,7 +192,7 @@ export class Membership {
     });
   }
 
-  /** Begins to listen and to send heartbeats. Rejects with HostError when that works on no link. */
+  /** Starts listening and sending heartbeats. Rejects with HostError if no link can be bound. */
   async start(): Promise<void> {
     this.#proposing.begin();
     await this.#sessions.listen();
@@ -200,7 +200,7 @@ export class Membership {
     this.consider();
   }
 
-  /** The services have been probed: this node can report, so it may propose and accept. */
+  /** Call this after probing the services. The node can then report them, so it may propose and accept views. */
   ready(): void {
     this.#ready = true;
     this.#heartbeats.sendNow();
@@ -223,13 +223,13 @@ export class Membership {
     this.#heartbeats.sendNow();
   }
 
-  /** The key file has been reloaded. Open sessions go on: a new key is for new ones. */
+  /** Applies a reloaded key file. Open sessions are unaffected; only new sessions use the new keys. */
   useKeys(keys: ClusterKeys): void {
     this.#keys = keys;
     this.#sealer.useKeys(keys);
   }
 
-  /** Fingerprint of the key that sealed that peer's last heartbeat. */
+  /** The fingerprint of the key that authenticated the peer's last heartbeat. */
   keyOf(peer: NodeId): number | undefined {
     return this.#heartbeats.keyOf(peer);
   }
@@ -256,17 +256,17 @@ export class Membership {
     return this.#heartbeats.stoodStill;
   }
 
-  /** Links that this node can't use yet, and why. */
+  /** The links that this node cannot use yet, with the reason for each. */
   get unbound(): ReadonlyMap<number, string> {
     return new Map([...this.#sessions.unbound, ...this.#heartbeats.unbound]);
   }
 
-  /** Why there is no view yet, and since when this node waits (monotonic ms). */
+  /** Why there is no view yet, and when the wait started (monotonic ms). */
   get waiting(): { readonly decision: ProposalDecision; readonly since: Millis } {
     return this.#proposing.waiting;
   }
 
-  /** Since when this node would propose the same members as now (monotonic ms). */
+  /** When the set of members that this node would propose last changed (monotonic ms). */
   get membersSince(): Millis {
     return this.#proposing.membersSince;
   }
@@ -288,12 +288,12 @@ export class Membership {
   /** See Admission. */
   readonly couldJoin = (id: NodeId): boolean => this.#admission.couldJoin(this.peer(id), this.#now());
 
-  /** Sends a request to a member; see Restarting.ask. Rejects with Error when there is no answer. */
+  /** Sends a request to a member; see Restarting.ask. Rejects with Error if there is no reply. */
   request(to: Member, body: Request, timeout: Millis): Promise<Reply> {
     return this.#restarting.ask(to, body, timeout);
   }
 
-  /** Announces that this daemon restarts: nothing that runs here is touched. Resolves when the daemon may end. */
+  /** Announces a daemon restart, which leaves local services running. Resolves when the daemon may exit. */
   restarting(): Promise<void> {
     this.#state = 'restarting';
     return this.#restarting.announce();
@@ -309,7 +309,7 @@ export class Membership {
     return this.#stallCheck;
   }
 
-  /** An operator confirms, while there is no view yet, that a missing node is down. */
+  /** Records an operator's confirmation, given before any view exists, that a missing node is down. */
   confirmDown(id: NodeId): void {
     this.#confirmedDown.add(id);
     this.consider();
@@ -319,7 +319,7 @@ export class Membership {
     return [...this.#confirmedDown];
   }
 
-  /** Looks again at the sessions and at the view to propose. To be called when bars have changed, or a peer left. */
+  /** Reevaluates the sessions and the view to propose. Call it when a peer leaves or the barred peers change. */
   consider(): void {
     if (this.#stopped) return;
     moveSessions(this.#sessions, this.peers(), this.#deps.config);
@@ -353,7 +353,7 @@ export class Membership {
     if (this.#state === 'joining') this.#state = 'member';
     this.#proposing.active();
     this.#reminding.active();
-    // Every member has stored the view, whatever it was unable to do before.
+    // Every member has stored the view, so its earlier failures no longer matter.
     for (const { id } of view.members) this.#admission.able(id);
     this.#viewless.forget();
     this.#heartbeats.sendNow();
@@ -364,7 +364,7 @@ export class Membership {
   #viewEnded(): void {
     this.#proposing.inactive();
     this.#deps.delegate.viewEnded();
-    // Not in the same turn: what ended the view may be a proposal that is just being accepted.
+    // This is deferred because the view may have been ended by a proposal that is still being accepted.
     queueMicrotask(() => this.consider());
   }
 
@@ -377,10 +377,7 @@ export class Membership {
     const { log } = this.#deps;
     const { verdict, change, greet, saysAgain } = this.#detector.heard(heartbeat, link, at);
     if (verdict === 'replayed' || verdict === 'stale-incarnation' || verdict === 'unknown-sender') {
-      log.debug(
-        { sender: heartbeat.sender, sequence: heartbeat.sequence, verdict },
-        'a heartbeat was not counted',
-      );
+      log.debug({ sender: heartbeat.sender, sequence: heartbeat.sequence, verdict }, 'ignored a heartbeat');
     }
     if (verdict === 'accepted') {
       this.#restarting.heard(heartbeat);
@@ -404,18 +401,18 @@ export class Membership {
 
   #changed(change: PeerChange): void {
     if (change.renewed) this.#admission.waits(change.id, this.#now());
-    // What a peer could not do while it was cut off says nothing of what it can do now.
+    // Failures while a peer was disconnected do not predict its behavior now.
     if (change.renewed || change.from === 'dead') this.#admission.able(change.id);
     if (change.to === 'up') this.#confirmedDown.delete(change.id);
-    if (change.to === 'dead') this.#sessions.drop(change.id, 'it is dead');
+    if (change.to === 'dead') this.#sessions.drop(change.id, 'the peer is dead');
     if (change.renewed) this.#sessions.renewed(change.id, this.peer(change.id)?.incarnation);
     this.#deps.delegate.peerChanged(change);
     this.consider();
   }
 
   #unable(): string | undefined {
-    if (!this.#ready) return 'still looking at what runs here';
+    if (!this.#ready) return 'this node is still probing its services';
     if (this.#state === 'left') return 'this node has left';
-    return this.#state === 'restarting' ? 'this node restarts its daemon' : undefined;
+    return this.#state === 'restarting' ? 'this node is restarting its daemon' : undefined;
   }
 }

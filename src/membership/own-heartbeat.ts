@@ -57,12 +57,12 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
   };
 }
 
-/** Each look reads a few files of the kernel, too much for every short keepalive. */
+/** Each check reads several kernel files, which is too expensive for every keepalive. */
 const CARRIER_INTERVAL_MS: Millis = 1_000;
 
 /**
- * Which of this node's links have a carrier, for its heartbeats: a pulled cable is known where it was pulled. Returns a
- * reader of the links' carriers, in the order of the links, at most CARRIER_INTERVAL_MS old.
+ * Returns a reader for the carrier state of each link, cached for CARRIER_INTERVAL_MS. Heartbeats include the states
+ * because only the node with the unplugged cable can detect it.
  */
 function createCarriers(
   kernel: Pick<Kernel, 'carrier'> | undefined,
@@ -70,10 +70,10 @@ function createCarriers(
   clock: Pick<Clock, 'now'>,
 ): () => readonly Carrier[] {
   let carriers: readonly Carrier[] = [];
-  let lookedAt = -Infinity;
+  let checkedAt = -Infinity;
   return () => {
-    if (kernel === undefined || clock.now() - lookedAt < CARRIER_INTERVAL_MS) return carriers;
-    lookedAt = clock.now();
+    if (kernel === undefined || clock.now() - checkedAt < CARRIER_INTERVAL_MS) return carriers;
+    checkedAt = clock.now();
     carriers = links.map(({ local }) => {
       const has = kernel.carrier(local.host);
       return has === undefined ? 'unknown' : has ? 'up' : 'down';
@@ -85,20 +85,17 @@ function createCarriers(
 /** An MTU changes only when an administrator changes it. */
 const MTU_INTERVAL_MS: Millis = 5_000;
 
-/**
- * MTUs of this node's interfaces, for its heartbeats. Returns a reader of the MTUs in the order of the links, 0 where
- * unknown; empty where the kernel can't be asked.
- */
+/** Returns a reader for the MTU of each link. An unknown MTU is 0, and the list is empty if none is known. */
 function createMtus(
   kernel: Pick<Kernel, 'mtu'> | undefined,
   links: readonly HeartbeatLink[],
   clock: Pick<Clock, 'now'>,
 ): () => readonly number[] {
   let mtus: readonly number[] = [];
-  let lookedAt = -Infinity;
+  let checkedAt = -Infinity;
   return () => {
-    if (kernel === undefined || clock.now() - lookedAt < MTU_INTERVAL_MS) return mtus;
-    lookedAt = clock.now();
+    if (kernel === undefined || clock.now() - checkedAt < MTU_INTERVAL_MS) return mtus;
+    checkedAt = clock.now();
     const found = links.map(({ local }) => kernel.mtu(local.host) ?? 0);
     mtus = found.some((mtu) => mtu > 0) ? found : [];
     return mtus;

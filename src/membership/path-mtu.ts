@@ -1,49 +1,49 @@
 /**
- * Finds the longest packet that reaches each peer. Heartbeats are short: they pass a switch or a tunnel that silently
- * drops the long segments of sessions. So some extra heartbeats are padded to the MTU of both interfaces, and the
- * echoes say whether they arrived. Pure; peers of older versions are not measured.
+ * Discovers the path MTU to each peer. Heartbeats are small, so they pass through a switch or tunnel that silently
+ * drops the large segments of sessions. Extra heartbeats are therefore padded to the MTU of both interfaces, and the
+ * echoes show whether they arrived. Peers that run older versions are not measured.
  */
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { PeerView } from './peer-view.ts';
 import type { NodeId } from './types.ts';
 
 export interface PathMtu {
-  /** Length in bytes of the padded packet to send now; undefined: none. To be called each keepalive. */
+  /** The size in bytes of the padded packet to send now, if any. Call it every keepalive. */
   next(peer: NodeId, link: number): number | undefined;
-  /** A padded heartbeat left. */
+  /** Records that a padded heartbeat was sent. */
   sent(peer: NodeId, link: number, sequence: number, bytes: number): void;
-  /** Takes a peer's heartbeat. True when long packets have just begun to look lost. */
+  /** Processes a peer's heartbeat. Returns true when the loss of large packets is first suspected. */
   heard(heartbeat: Heartbeat, link: number): boolean;
-  /** Longest packet that gets through, bytes, where longer ones get lost; 0 when only heartbeats do. */
+  /** If large packets are dropped, the largest size that arrives, in bytes. 0 means that only heartbeats arrive. */
   short(peer: NodeId, link: number): number | undefined;
-  /** The same peers, with `longest` where long packets get lost. */
+  /** Adds `longest` to the links that drop large packets. */
   explain(peers: readonly PeerView[]): readonly PeerView[];
-  /** Whether the longest packets are known to get through; true for a path that can't be measured. */
+  /** Whether full-size packets are known to arrive. True for a path that cannot be measured. */
   isWide(peer: NodeId, link: number): boolean;
 }
 
 interface Path {
-  /** Longest packet that the interfaces at both ends let out, bytes. */
+  /** The smaller MTU of the two interfaces, in bytes. */
   full: number;
-  /** Padded heartbeat that is not judged yet. */
+  /** The padded heartbeat whose result is pending. */
   probe: { readonly sequence: number; readonly bytes: number } | undefined;
-  /** Padded heartbeats of the present length that got lost in a row. */
+  /** Consecutive lost probes of the current size. */
   misses: number;
   wide: boolean;
   short: number | undefined;
-  /** Length that is tried while the longest get lost: an index into STEPS; -1: the full length. */
+  /** The size being probed, as an index into STEPS, or -1 for the full size. */
   step: number;
   /** Keepalives until the next padded heartbeat. */
   rest: number;
 }
 
-/** Longer frames are rare, and daemons take no longer datagrams. */
+/** Larger frames are rare, and the daemon rejects larger datagrams. */
 export const LONGEST_PACKET = 9_000;
-/** Packet lengths that networks usually let through: Ethernet, PPPoE and tunnels, IPv6's least, IPv4's least. */
+/** Common MTUs: Ethernet, PPPoE and tunnels, the IPv6 minimum and the IPv4 minimum. */
 const STEPS = [1_500, 1_400, 1_280, 576];
-/** Losses in a row that are not chance. */
+/** The number of consecutive losses that rules out chance. */
 const MISSES = 6;
-/** Losses in a row after which a session may be waiting for long packets. */
+/** The number of consecutive losses after which a session may be stuck on large packets. */
 const SUSPECT = 3;
 const STEP_MISSES = 3;
 const REST = 4;
@@ -82,7 +82,7 @@ export function createPathMtu(
     path.misses++;
     path.wide = false;
     if (bytes === path.full && path.short !== undefined) {
-      // Long packets still get lost.
+      // Large packets are still being dropped.
       path.misses = 0;
       path.rest = REST;
     } else if (path.misses >= (path.step < 0 ? MISSES : STEP_MISSES)) {
@@ -110,7 +110,7 @@ export function createPathMtu(
       const echo = heartbeat.echoes.find(isOwn);
       const probe = path?.probe;
       if (path === undefined || probe === undefined || echo === undefined) return false;
-      // Judged only once the peer has heard the padded heartbeat or a later one.
+      // The result is known only after the peer has received the padded heartbeat or a later one.
       if (echo.sequence < probe.sequence) return false;
       path.probe = undefined;
       if ((echo.padded ?? -1) >= probe.sequence) {

@@ -6,7 +6,7 @@ export interface Link {
   heardAt: Millis | undefined;
   /** When this node sent the heartbeat that the peer last echoed. */
   echoedAt: Millis | undefined;
-  /** When the peer's kernel last answered that nothing listens there. */
+  /** When the peer's kernel last reported that the port is closed. */
   refusedAt: Millis;
   claims: readonly Echo[];
   lastSequence: number;
@@ -26,7 +26,7 @@ export function newLinks(count: number): Link[] {
   }));
 }
 
-/** Whether, on every link that counts, the peer's kernel refused us after the peer was last heard there. */
+/** Whether, on every selected link, the peer's kernel has reported a closed port since the last heartbeat. */
 export function isRefused(all: readonly Link[], counts: (link: Link) => boolean): boolean {
   const links = all.filter(counts);
   return links.length > 0 && links.every(({ refusedAt, heardAt }) => refusedAt > (heardAt ?? -Infinity));
@@ -36,7 +36,7 @@ export function wasHeard({ heardAt }: Link): boolean {
   return heardAt !== undefined;
 }
 
-/** Latest such time over all links; -Infinity when there is none. */
+/** The latest value of that timestamp across all links, or -Infinity if there is none. */
 export function latest(links: readonly Link[], what: 'heardAt' | 'echoedAt' | 'refusedAt'): Millis {
   return Math.max(...links.map((link) => link[what] ?? -Infinity));
 }
@@ -48,10 +48,10 @@ export interface ReplayWindow {
   accept(sequence: number): boolean;
 }
 
-/** Tells new sequence numbers from repeated ones, even when datagrams overtake each other (as IPsec does, RFC 4303). */
+/** Detects duplicate sequence numbers even if datagrams are reordered, as IPsec does (RFC 4303). */
 export function createReplayWindow(): ReplayWindow {
   let highest = -1;
-  // Last number accepted for each remainder: within the window it is the number in question, or an older one.
+  // Each slot holds the last accepted number with that remainder, which is either the same number or an older one.
   const accepted = new Float64Array(WIDTH).fill(-1);
   return {
     accept(sequence) {

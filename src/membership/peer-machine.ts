@@ -1,13 +1,13 @@
 /**
  * State machine of a peer, as this node sees it.
  *
- * | state   | means                                             | leaves it by                                      |
- * | ------- | ------------------------------------------------- | ------------------------------------------------- |
- * | unknown | not heard in both directions since this start     | heard -> up                                       |
- * | up      | heard, and it says that it hears us               | silent for warntime -> late; left -> left         |
- * | late    | silent for warntime on all links                  | heard -> up; silent for deadtime -> dead; left    |
- * | dead    | silent for deadtime on all links                  | heard -> up; left                                 |
- * | left    | its leaving is in force; its silence is no death  | heard (a new incarnation, or joining again) -> up |
+ * | state   | meaning                                     | transitions                                       |
+ * | ------- | ------------------------------------------- | ------------------------------------------------- |
+ * | unknown | no two-way contact since startup            | heard -> up                                       |
+ * | up      | its heartbeats arrive and echo ours         | silent for warntime -> late; left -> left         |
+ * | late    | no heartbeat on any link for warntime       | heard -> up; silent for deadtime -> dead; left    |
+ * | dead    | no heartbeat on any link for deadtime       | heard -> up; left                                 |
+ * | left    | left cleanly, so no heartbeats are expected | heard (a new incarnation, or joining again) -> up |
  */
 export type PeerState = 'unknown' | 'up' | 'late' | 'dead' | 'left';
 export type PeerEvent = 'heard' | 'silent-warntime' | 'silent-deadtime' | 'left';
@@ -20,10 +20,10 @@ const TABLE: Readonly<Record<PeerState, Readonly<Partial<Record<PeerEvent, PeerS
   left: { heard: 'up' },
 };
 
-/** Keepalives that a node may miss: one may be late or lost on the way; who misses more may be dead. */
+/** The number of keepalives that a healthy node may miss through delay or packet loss. */
 export const MISSED_KEEPALIVES = 2;
 
-/** The state after the event; the same state when the event means nothing in it. */
+/** Returns the next state. An event that does not apply leaves the state unchanged. */
 export function nextPeerState(state: PeerState, event: PeerEvent): PeerState {
   return TABLE[state][event] ?? state;
 }
@@ -33,7 +33,7 @@ export function isHeard(state: PeerState | undefined): boolean {
   return state === 'up' || state === 'late';
 }
 
-/** The incarnation that is heard; undefined while none is. */
+/** The peer's incarnation if the peer is up or late. */
 export function heardAs<T>(
   peer: { readonly state: PeerState; readonly incarnation: T } | undefined,
 ): T | undefined {

@@ -5,11 +5,11 @@ import type { PeerState } from './peer-machine.ts';
 import type { Incarnation, NodeId } from './types.ts';
 
 export type RefusedFor =
-  /** Its key file or its cluster name is another one; which, can't be told. */
+  /** Either the key file or the cluster name differs. The two cases cannot be distinguished. */
   | 'wrong-key'
-  /** Sealed with a key that this node does not have. */
+  /** Encrypted with a key that this node does not have. */
   | 'other-key'
-  /** Sealed with a key that this node has, for a cluster of another name. */
+  /** Encrypted with a key that this node has, but for a different cluster name. */
   | 'other-name'
   | 'later-version';
 
@@ -20,26 +20,26 @@ export interface PeerView {
   readonly incarnation: Incarnation | undefined;
   /** Last accepted heartbeat. */
   readonly heartbeat: Heartbeat | undefined;
-  /** ms since the peer was last heard on any link; undefined when never. */
+  /** Milliseconds since the last heartbeat on any link, if there was one. */
   readonly silentFor: Millis | undefined;
-  /** ms since this node sent the last heartbeat that the peer is known to have heard; undefined when there is none. */
+  /** Milliseconds since this node sent the last heartbeat that the peer has echoed, if any. */
   readonly unheardFor: Millis | undefined;
-  /** A new daemon of the peer is heard that has not heard this node. */
+  /** A new daemon on the peer is sending heartbeats but has not received ours. */
   readonly restarted?: true;
-  /** ms since the peer's kernel last answered that nothing listens there; undefined when it never did. */
+  /** Milliseconds since the peer's kernel last reported a closed port, if it ever did. */
   readonly refusedFor?: Millis | undefined;
-  /** ms since one of the peer's addresses sent a datagram that this node can't read; absent when none did. */
+  /** Milliseconds since the last unreadable datagram from one of the peer's addresses, if any. */
   readonly unreadFor?: Millis;
   /** Why the last such datagram was refused. */
   readonly unreadAs?: RefusedFor;
-  /** The last time that the peer stood still for longer than warntime; absent when it did not since it began. */
+  /** The peer's last stall longer than warntime since its daemon started, if any. */
   readonly stoodStill?: StoodStill;
   readonly links: readonly LinkView[];
 }
 
 export interface StoodStill {
   readonly for: Millis;
-  /** ms since then. */
+  /** Milliseconds since the stall. */
   readonly ago: Millis;
 }
 
@@ -49,9 +49,9 @@ export interface LinkView {
   readonly reason: string;
   /** The peer's heartbeats arrive here, but ours do not arrive there. */
   readonly half?: boolean;
-  /** Our heartbeats arrive there, as the peer says on another link, but its heartbeats do not arrive here. */
+  /** The peer reports over another link that our heartbeats arrive, but its heartbeats do not arrive here. */
   readonly deaf?: boolean;
-  /** Longest packet that reaches the peer, bytes, where longer ones get lost; 0: only heartbeats arrive. */
+  /** If large packets are dropped, the largest size that arrives, in bytes. 0 means that only heartbeats arrive. */
   readonly longest?: number;
   /** Echoes in the peer's last heartbeat on this link. */
   readonly claims?: readonly Echo[];

@@ -1,13 +1,13 @@
 /**
- * Delays a proposal although it is this node's turn. Where not all nodes hear each other, each could end the others'
- * views with its own for ever; and a view formed too early calls nodes lost that are about to come.
+ * Delays a proposal that this node is otherwise entitled to make. With partial connectivity, nodes could replace each
+ * other's views indefinitely. A view that forms too early also marks nodes as lost that are about to join.
  *
- * | a proposal waits while                            | because                                      | for at most               |
- * | ------------------------------------------------- | -------------------------------------------- | ------------------------- |
- * | this node has promised another one's proposal     | a higher one would end it, and so on         | a deadtime, 4 in a row    |
- * | another node's view has just been formed          | two that don't hear each other take turns    | a keepalive, up to a deadtime |
- * | its members have changed within the last keepalive | the others of the same cut come with them   | a keepalive               |
- * | a peer is heard that can't take part yet          | a view without it would call it lost         | a deadtime for each       |
+ * | a proposal waits while                       | reason                                         | limit                   |
+ * | -------------------------------------------- | ---------------------------------------------- | ----------------------- |
+ * | another node's proposal has been promised    | a higher epoch would abort that proposal       | a deadtime, up to 4     |
+ * | another node has just formed a view          | two disconnected nodes would alternate         | a keepalive to deadtime |
+ * | its members changed in the last keepalive    | the rest of the same partition is about to join | a keepalive            |
+ * | a live peer cannot participate yet           | a view without the peer would mark it as lost  | a deadtime per peer     |
  */
 import type { Millis, Random } from '#src/host/ports.ts';
 import { includesMember } from './epoch.ts';
@@ -17,31 +17,31 @@ import type { Member, NodeId, View } from './types.ts';
 export interface ProposalDelay {
   /** This node is about to promise that member's proposal. */
   follows(proposer: Member): void;
-  /** These peers are heard, and can't take part yet. */
+  /** These peers are alive but cannot participate yet. */
   arriving(peers: readonly NodeId[]): void;
   /** This node proposes a view now. */
   proposes(): void;
   /** A view is active; `own` when this node formed it. */
   active(own: boolean): void;
-  /** The others went on without this node: it may not have heard all of them yet. */
+  /** The other nodes formed a view without this node, which may not have heartbeats from all of them yet. */
   overtaken(): void;
-  /** Since when the members that are to be asked are known, if they have been the same since `since`. */
+  /** When the set of members can be considered stable, given that it has not changed since `since`. */
   settledSince(since: Millis): Millis;
-  /** Until when that proposal waits; undefined when it may go. `installed` is this node's last view. */
+  /** When the proposal's delay ends, or undefined if it can proceed. `installed` is this node's last view. */
   until(proposal: Proposal, installed: View | undefined): Millis | undefined;
 }
 
 export interface Proposal {
   readonly members: readonly Member[];
-  /** Since when these are the members to be asked. */
+  /** When the set of members last changed. */
   readonly since: Millis;
-  /** The first view after a start: initdead has been waited for. */
+  /** Whether this is the first view after startup, for which initdead has already elapsed. */
   readonly startUp: boolean;
 }
 
 export interface ProposalDelayDeps {
   readonly config: Pick<MembershipConfig, 'keepalive' | 'deadtime' | 'votes'>;
-  /** Whether that incarnation is heard. */
+  /** Whether that incarnation is up or late. */
   readonly heard: (member: Member) => boolean;
   readonly now: () => Millis;
   readonly random: Random;
@@ -51,12 +51,11 @@ export function createProposalDelay({ config, heard, now, random }: ProposalDela
   const { keepalive, deadtime } = config;
   const promise = createPromiseDelay({ deadtime, heard });
   const arrivals = createArrivalDelay(deadtime);
-  // Two nodes have no third one between them to cause a duel, and the one that waits loses the race for the fence
-  // device.
+  // A duel requires a third node, and in a two-node cluster any delay would lose the fence race.
   const duel = config.votes.nodes.length > 2 ? createDuelDelay(config, random) : undefined;
   let overtakenAt: Millis | undefined;
 
-  /** Whether a proposal may add members; if not, it goes at once. Any may when the others went on without this node. */
+  /** Whether a proposal may add members, which is always possible after this node was dropped from a view. */
   function grows(members: readonly Member[], installed: View | undefined): boolean {
     if (overtakenAt !== undefined || installed === undefined) return true;
     return members.some((member) => !includesMember(installed.members, member));
@@ -80,7 +79,7 @@ export function createProposalDelay({ config, heard, now, random }: ProposalDela
     until({ members, since, startUp }, installed) {
       const free = promise.until(now()) ?? duel?.until(now());
       if (free !== undefined || startUp || !grows(members, installed)) return free;
-      // Nodes that were cut off together with the new members are heard within a keepalive.
+      // Nodes from the same partition as the new members send a heartbeat within one keepalive.
       const settled = since + keepalive;
       return now() < settled ? settled : arrivals.until(now());
     },
@@ -88,23 +87,22 @@ export function createProposalDelay({ config, heard, now, random }: ProposalDela
 }
 
 /**
- * Delay after a promise: a node that has promised a proposal makes none of its own. Otherwise every node whose turn
- * comes while a proposal is on its way (many members, slow disks, lost packets) ends it with a higher one, and so does
- * the next.
+ * A node that has promised a proposal delays its own. Otherwise, a slow proposal (many members, slow disks, packet
+ * loss) would be aborted by a higher one from the next node in line, and so on.
  */
 export interface PromiseDelay {
   /** This node is about to promise that member's proposal. */
   follow(proposer: Member, now: Millis): void;
-  /** A view is active: what was promised has come to be. */
+  /** Clears the delay because a view is active. */
   forget(): void;
-  /** Until when this node proposes nothing; undefined when it may propose. */
+  /** When the delay ends, or undefined if this node may propose. */
   until(now: Millis): Millis | undefined;
 }
 
-/** Most deadtimes from the first promise on: a proposer that never succeeds holds up nobody for longer. */
+/** The maximum delay in deadtimes from the first promise, so that a failing proposer cannot block other nodes. */
 const LONGEST_FOLLOWING = 4;
 
-/** `deadtime`: time for one proposal; a proposer that dies meanwhile is known to be dead by then. */
+/** Each proposal gets one `deadtime`, which is also enough to detect that its proposer has died. */
 export function createPromiseDelay({
   deadtime,
   heard,
@@ -129,16 +127,16 @@ export function createPromiseDelay({
 }
 
 /**
- * Damps duels: two nodes that do not hear each other, but are both heard by a third, would form views in turns for
- * ever. So a view that another node formed is left alone for a while before this node forms one over it, and for longer
- * each time that this happens within a deadtime.
+ * Damps duels. Two nodes that can both reach a third node but not each other would take turns forming views
+ * indefinitely. This node therefore waits before it replaces another node's view, and backs off further each time this
+ * recurs within a deadtime.
  */
 export interface DuelDelay {
-  /** A view that another node formed is active here, or took the place of this node's. */
+  /** Another node's view is active here or has replaced this node's view. */
   othersView(now: Millis): void;
   /** This node proposes a view now. */
   proposes(now: Millis): void;
-  /** Until when this node leaves the other's view alone; undefined when it may propose. */
+  /** When the delay ends, or undefined if this node may propose. */
   until(now: Millis): Millis | undefined;
 }
 
@@ -163,14 +161,14 @@ export function createDuelDelay(
 }
 
 /**
- * Peers that are heard, but can't be asked to a view yet: their session is not open, or they still probe their
- * services. After a network split they come one by one, and a view that is formed with the first of them would call the
- * others lost.
+ * Waits for live peers that cannot join a view yet because their session is not open or they are still probing their
+ * services. After a network partition, peers return one at a time, and a view formed with the first would mark the rest
+ * as lost.
  */
 interface ArrivalDelay {
-  /** These are heard, and can't take part at `now`. */
+  /** Records the peers that are alive but cannot participate at `now`. */
   note(peers: readonly NodeId[], now: Millis): void;
-  /** Until when a proposal that adds members waits for them; undefined when it need not. At most a deadtime each. */
+  /** When a proposal that adds members stops waiting, or undefined if it need not wait. Each peer gets a deadtime. */
   until(now: Millis): Millis | undefined;
 }
 

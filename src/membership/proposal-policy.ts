@@ -1,4 +1,4 @@
-/** Decides when this node proposes a view, and of which members. Pure. */
+/** Decides when this node proposes a view, and with which members. */
 import type { Millis } from '#src/host/ports.ts';
 import { includesMember, sameMember, sameMembers } from './epoch.ts';
 import type { StartUpDecision } from './start-up.ts';
@@ -10,15 +10,15 @@ export interface ProposalInput {
   /** View installed since this daemon started. */
   readonly installed: View | undefined;
   readonly active: boolean;
-  /** Since when no view is active here (a proposal was promised, or one failed). */
+  /** When the last view became inactive, because a proposal was promised or failed. */
   readonly inactiveSince: Millis;
-  /** Self and every peer that could be a member now, in the order of ids. */
+  /** This node and every peer that could be a member now, sorted by ID. */
   readonly eligible: readonly Member[];
-  /** Since when `eligible` has been the same. */
+  /** When `eligible` last changed. */
   readonly eligibleSince: Millis;
-  /** Eligible peers that say they are past joining: they have a view, or are changing it. Self is left out. */
+  /** The eligible peers that have finished joining and either have a view or are changing it. Excludes this node. */
   readonly viewHolders: readonly NodeId[];
-  /** The coordinator of the active view has shown no view for longer than a deadtime: it can't form one (its disk?). */
+  /** The coordinator has reported no view for over a deadtime, so it cannot form one (its disk may have failed). */
   readonly coordinatorStuck: boolean;
   /** Called only while no view is seen. */
   readonly startUp: () => StartUpDecision;
@@ -36,9 +36,9 @@ export type ProposalDecision =
       readonly startUp: boolean;
       readonly why: string;
     }
-  /** Look again at `at`, or when something changes. */
+  /** Decide again at `at`, or when something changes. */
   | { readonly kind: 'later'; readonly at: Millis }
-  /** No view, and none to be formed yet. */
+  /** There is no view, and none can be formed yet. */
   | { readonly kind: 'start-up'; readonly decision: StartUpDecision }
   | { readonly kind: 'join'; readonly holders: readonly NodeId[] };
 
@@ -54,7 +54,7 @@ function withoutView(input: ProposalInput): ProposalDecision {
   if (viewHolders.length > 0) return { kind: 'join', holders: viewHolders };
   const decision = input.startUp();
   if (decision.kind !== 'form') return { kind: 'start-up', decision };
-  // The lowest id proposes. It may still be probing its services, so the others leave it time.
+  // The node with the lowest ID proposes. It may still be probing its services, so the other nodes wait for it.
   const rank = eligible.findIndex((member) => sameMember(member, self));
   const at = eligibleSince + rank * deadtime;
   if (now < at) return { kind: 'later', at };
@@ -68,21 +68,21 @@ function withView(input: ProposalInput, installed: View): ProposalDecision {
   const at = turnOf(input, installed);
   if (at === undefined) return { kind: 'nothing' };
   if (now < at) return { kind: 'later', at };
-  const gone = installed.members
+  const removed = installed.members
     .filter((member) => !includesMember(eligible, member))
     .map((member) => member.id);
-  const come = eligible
+  const added = eligible
     .filter((member) => !includesMember(installed.members, member))
     .map((member) => member.id);
   const why = [
-    come.length > 0 ? `with ${come.join(', ')}` : '',
-    gone.length > 0 ? `without ${gone.join(', ')}` : '',
+    added.length > 0 ? `with ${added.join(', ')}` : '',
+    removed.length > 0 ? `without ${removed.join(', ')}` : '',
   ];
-  const words = why.filter(Boolean).join(' ') || 'the last proposal failed';
-  return { kind: 'propose', members: eligible.length > 0 ? eligible : [self], startUp: false, why: words };
+  const reason = why.filter(Boolean).join(' ') || 'the last proposal failed';
+  return { kind: 'propose', members: eligible.length > 0 ? eligible : [self], startUp: false, why: reason };
 }
 
-/** When this node may propose; undefined while that is up to another node. */
+/** Returns when this node may propose, or undefined if another node is responsible. */
 function turnOf(input: ProposalInput, installed: View): Millis | undefined {
   const { self, eligible, viewHolders, active, keepalive, deadtime, inactiveSince, eligibleSince } = input;
   const coordinator = { id: installed.epoch.proposer, incarnation: installed.epoch.incarnation };
@@ -91,10 +91,10 @@ function turnOf(input: ProposalInput, installed: View): Millis | undefined {
   const outsiders = holders.some((member) => !includesMember(installed.members, member));
   const isCoordinator = sameMember(coordinator, self);
   const coordinatorIsHere = includesMember(eligible, coordinator) && viewHolders.includes(coordinator.id);
-  // Two views meet: the coordinator with the lowest id brings them together, the other gives it time. Their members
-  // leave it to them, who alone know whom they are fencing.
-  const leaveIt = active && !isCoordinator && coordinatorIsHere;
-  if (outsiders && !leaveIt) return eligibleSince + rank * deadtime;
+  // When two views meet, the coordinator with the lower ID merges them while the other coordinator waits. Members
+  // defer to their coordinators, because only a coordinator has the list of nodes that it is fencing.
+  const defers = active && !isCoordinator && coordinatorIsHere;
+  if (outsiders && !defers) return eligibleSince + rank * deadtime;
   if (isCoordinator) return eligibleSince;
   if (!coordinatorIsHere) return eligibleSince + rank * keepalive;
   // The coordinator proposes, unless it is stuck.

@@ -1,4 +1,4 @@
-/** Checks again and again whether this node should propose a view, and does so. proposal-policy.ts decides which. */
+/** Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts. */
 import type { Cancel, Clock, Log, Millis, Random } from '#src/host/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
@@ -25,11 +25,11 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly unable: () => string | undefined;
   readonly barred: MembershipDelegate['barred'];
   readonly confirmedDown: () => readonly NodeId[];
-  /** Time to look again at everything: calls `consider`. */
+  /** Triggers a full reevaluation, which calls `consider`. */
   readonly look: () => void;
   readonly votePromised: () => boolean;
   readonly quorate: () => boolean;
-  /** Nodes from whose addresses datagrams have come within a deadtime that this one can't open. */
+  /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
   readonly unread: () => readonly NodeId[];
   /** See MembershipDelegate. */
   readonly resumes: () => boolean;
@@ -39,27 +39,27 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
 }
 
 export interface Proposer {
-  /** This daemon began to listen. */
+  /** Call this when the daemon starts listening. */
   begin(): void;
   consider(): void;
-  /** Why this node will not follow that proposer now; undefined if it will. */
+  /** Returns the reason if this node currently rejects that proposer. */
   objection(proposer: Member): string | undefined;
-  /** Restarts `membersSince`: the others wait for this node only from now on. */
+  /** Resets `membersSince`, because the other nodes only now start waiting for this node. */
   restamp(): void;
   active(): void;
   inactive(): void;
-  /** The others went on without this node: it may not have heard all of them yet. */
+  /** The other nodes formed a view without this node, which may not have heartbeats from all of them yet. */
   overtaken(): void;
   stop(): void;
-  /** Since when this node would propose the same members as now (monotonic ms). */
+  /** When the set of members that this node would propose last changed (monotonic ms). */
   readonly membersSince: Millis;
-  /** Why there is no view yet, and since when this node waits (monotonic ms). */
+  /** Why there is no view yet, and when the wait started (monotonic ms). */
   readonly waiting: { readonly decision: ProposalDecision; readonly since: Millis };
 }
 
 export function createProposer(deps: ProposerDeps): Proposer {
   const { self, config, detector, admission, clock } = deps;
-  const delay = createProposalDelay({ config, heard: isHere, now: () => clock.now(), random: deps.random });
+  const delay = createProposalDelay({ config, heard: isAlive, now: () => clock.now(), random: deps.random });
   let startedAt: Millis = 0;
   let eligible: readonly Member[] = [];
   let eligibleSince: Millis = 0;
@@ -71,7 +71,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
   let timer: Cancel = () => {};
   let stopped = false;
 
-  function isHere({ id, incarnation }: Member): boolean {
+  function isAlive({ id, incarnation }: Member): boolean {
     const peer = detector.peer(id, clock.now());
     return peer !== undefined && isHeard(peer.state) && sameIncarnation(peer.incarnation, incarnation);
   }
@@ -87,7 +87,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     );
   }
 
-  /** Notes the peers that are heard and could be members as soon as they can be asked. */
+  /** Records the live peers that could become members as soon as they can take requests. */
   function noteArriving(now: Millis): void {
     const peers = detector.peers(now).flatMap(({ id, incarnation, silentFor }) => {
       const audible = silentFor !== undefined && silentFor <= 2 * config.keepalive;
@@ -100,28 +100,25 @@ export function createProposer(deps: ProposerDeps): Proposer {
   }
 
   /**
-   * As coordinator: gives up the view when a node that was left out of it, as its daemon restarted, did not come back
-   * in time. The next view has that node fenced.
+   * On the coordinator, abandons the view if a node that was omitted during a daemon restart has not returned in time.
+   * The next view fences that node.
    */
   function endHolds(): void {
     const agreement = deps.agreement();
-    // Without quorum the next view could not record the loss either. When quorum is back, a view is formed again.
+    // Without quorum, the next view could not record the loss either. A new view forms when quorum returns.
     if (!agreement.isCoordinator || !deps.quorate()) return;
     const over = config.votes.nodes.find(
       ({ id }) => nodeRecord(agreement.ledger, id).standing === 'held' && !deps.held(id),
     );
     if (over === undefined) return;
-    deps.log.warn(
-      { node: over.id },
-      'a restarting daemon did not come back in time: its node counts as lost',
-    );
+    deps.log.warn({ node: over.id }, 'a restarting daemon did not return in time; treating its node as lost');
     agreement.abandonView();
   }
 
   function decide(now: Millis): ProposalDecision {
     const holders = eligible.filter((member) => {
       const heartbeat = detector.peer(member.id, now)?.heartbeat;
-      // A peer whose view is just being changed shows none, but it is not joining.
+      // A peer reports no view during a view change, but it is not joining.
       return heartbeat !== undefined && heartbeat.state !== 'joining';
     });
     const { view, activeView } = deps.agreement();
@@ -150,10 +147,10 @@ export function createProposer(deps: ProposerDeps): Proposer {
     const promised = deps.votePromised();
     const unread = deps.unread();
     const decides = votes.nodes.length > 2 || votes.witness !== undefined;
-    // Once this node has announced that it leaves, the others go on without it, however short it is away.
+    // Once this node has announced its departure, the other nodes continue without it, however briefly it is away.
     const left = nodeRecord(ledger, self.id).standing === 'left';
-    // A peer that uses another key is alive: the daemon before this one had not lost it, this one can't read it.
-    const goesOn = !decides && deps.resumes() && !left && unread.length === 0;
+    // A peer with a different key is alive. The previous daemon had not lost it; this daemon just cannot read it.
+    const canResume = !decides && deps.resumes() && !left && unread.length === 0;
     const heard = detector.peers(now).filter(({ state }) => isHeard(state));
     return decideStartUp({
       self: self.id,
@@ -170,7 +167,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       quorateByVotes: decides && judgeQuorum({ ...votes, twoNode: false }, here, promised).quorate,
       quorate: judgeQuorum(votes, here, promised).quorate,
       startupFencing: config.startupFencing,
-      resumes: goesOn ? { ...config, refusing: refusing(now) } : undefined,
+      resumes: canResume ? { ...config, refusing: refusing(now) } : undefined,
       wasWitnessed: votes.witness !== undefined && deps.resumes() && !left && unread.length === 0,
     });
   }
@@ -198,10 +195,10 @@ export function createProposer(deps: ProposerDeps): Proposer {
       const now = clock.now();
       const ceiling = Math.min(config.deadtime, config.keepalive * 2 ** failures++);
       const pause = ceiling / 2 + deps.random.below(Math.ceil(ceiling / 2) + 1);
-      // The proposal waited for a member that is left out from now on: that was pause enough.
+      // The proposal already waited for a member that is now excluded, so no further backoff is needed.
       const hasWaited = now - askedAt >= config.warntime && !sameMembers(candidates(now), members);
       notBefore = hasWaited ? now : now + pause;
-      deps.log.info({ reason: result.reason }, 'the proposed view did not come to be');
+      deps.log.info({ reason: result.reason }, 'view proposal failed');
     }
     deps.look();
   }
@@ -215,7 +212,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     if (!sameMembers(next, eligible)) {
       eligible = next;
       eligibleSince = now;
-      // Alone, this node can collide with no other proposal, and in a race for the fence device each pause counts.
+      // A single node cannot collide with another proposal, and any delay matters in a fence race.
       if (next.length === 1) notBefore = now;
     }
     if (proposing || deps.unable() !== undefined) return;
@@ -225,7 +222,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     if (until !== undefined) decision = { kind: 'later', at: until };
     if (decision.kind === 'propose') return void propose(decision);
     const at = decision.kind === 'later' ? decision.at : now + config.keepalive;
-    // Waits and missing sessions end by time, too; a look each keepalive is cheap.
+    // Waits and missing sessions also time out, and checking once per keepalive is cheap.
     timer = clock.after(Math.max(at - now, 1), deps.look);
   }
 
@@ -237,11 +234,11 @@ export function createProposer(deps: ProposerDeps): Proposer {
     objection(proposer) {
       const unable = deps.unable();
       if (unable !== undefined) return unable;
-      if (!isHere(proposer)) return 'the proposer is not seen as up';
+      if (!isAlive(proposer)) return 'the proposer is not considered up';
       if (admission.hasLeft(proposer)) return 'the proposer has left';
       const barred = deps.barred(proposer, 'led');
       if (barred !== undefined) return barred;
-      // The proposer gets the time to bring its proposal to an end.
+      // Give the proposer time to complete its proposal.
       if (deps.agreement().activeView === undefined) inactiveSince = clock.now();
       delay.follows(proposer);
       return undefined;

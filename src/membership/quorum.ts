@@ -1,4 +1,4 @@
-/** Decides whether a set of members has quorum, to fence and to start services. Pure. */
+/** Decides whether a set of members has quorum, which is required to fence nodes and start services. */
 import type { NodeId } from './types.ts';
 
 export interface Votes {
@@ -16,10 +16,10 @@ export interface QuorumVerdict {
 }
 
 /**
- * More than half of the expected votes; with the two-node rule one of two suffices (the race for the fence device
- * decides who survives). Expected votes are never taken lower than the sum of the configured nodes' votes, two-node
- * aside: too small a number would let two halves be quorate at once. `witnessed`: the witness's vote is with these
- * members.
+ * Quorum requires more than half of the expected votes. Under the two-node rule, one node is enough and the fence race
+ * decides which node survives. Otherwise the expected votes are at least the sum of the configured votes, because a
+ * smaller number would let two partitions be quorate simultaneously. `witnessed` is true if these members hold the
+ * witness's vote.
  */
 export function judgeQuorum(votes: Votes, members: readonly NodeId[], witnessed = false): QuorumVerdict {
   const present = sum(votes.nodes.filter((node) => members.includes(node.id)));
@@ -29,8 +29,8 @@ export function judgeQuorum(votes: Votes, members: readonly NodeId[], witnessed 
   const witness = votes.witness ?? 0;
   const expected = Math.max(votes.expectedVotes, sum(votes.nodes) + witness);
   const counted = present + (witnessed ? witness : 0);
-  const words = witness === 0 ? '' : witnessed ? ", the witness's included" : ", without the witness's";
-  return { quorate: counted * 2 > expected, reason: `${counted} of ${expected} votes${words}` };
+  const suffix = witness === 0 ? '' : witnessed ? ', including the witness' : ', without the witness';
+  return { quorate: counted * 2 > expected, reason: `${counted} of ${expected} votes${suffix}` };
 }
 
 function sum(nodes: Votes['nodes']): number {

@@ -1,15 +1,15 @@
 /**
- * Replicates the coordinator's changes of the ledger: all changes that wait go in one batch, one batch at a time, and a
- * batch is in force when every member has stored it.
+ * Replicates the coordinator's ledger changes. All pending changes form one batch, and only one batch is in flight at a
+ * time. A batch is committed when every member has stored it.
  */
 import type { Epoch, Ledger, LedgerRecord } from './types.ts';
 
 export interface Replicator {
-  /** Resolves with true once in force, false when the view ended. A later value for a key replaces one that waits. */
+  /** Resolves with true on commit, or false if the view ends. A newer value for a key replaces a pending one. */
   submit(values: ReadonlyMap<string, unknown>): Promise<boolean>;
-  /** While a batch is on its way: the ledger as it is without it. */
+  /** The ledger without the batch in flight, if there is one. */
   readonly inDoubt: Ledger | undefined;
-  /** The view ended: all that waits resolves with false. What was in doubt stays in doubt. */
+  /** Resolves all pending changes with false because the view has ended. A batch in flight remains in doubt. */
   stop(): void;
 }
 
@@ -20,14 +20,14 @@ export interface ReplicatorDeps {
   readonly store: (version: number, changes: readonly LedgerRecord[]) => Promise<void>;
   /** Resolves when every other member has stored it; rejects when one does not. */
   readonly send: (version: number, changes: readonly LedgerRecord[]) => Promise<void>;
-  /** A batch is in force. */
+  /** Called when a batch is committed. */
   readonly inForce: () => void;
   readonly failed: (reason: string) => void;
 }
 
 export function createReplicator(deps: ReplicatorDeps): Replicator {
   let waiting = new Map<string, unknown>();
-  let waiters: ((inForce: boolean) => void)[] = [];
+  let waiters: ((committed: boolean) => void)[] = [];
   let inDoubt: Ledger | undefined;
   let busy = false;
   let stopped = false;
@@ -50,9 +50,9 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
       if (!stopped) deps.failed(error.message);
     }
     busy = false;
-    const inForce = !stopped;
-    if (inForce) deps.inForce();
-    for (const waiter of mine) waiter(inForce);
+    const committed = !stopped;
+    if (committed) deps.inForce();
+    for (const waiter of mine) waiter(committed);
     await pump();
   }
 
@@ -63,7 +63,7 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
       for (const [key, value] of values) waiting.set(key, value);
       const { promise, resolve } = Promise.withResolvers<boolean>();
       waiters.push(resolve);
-      // After the present turn, so that all that one event causes goes in one batch.
+      // This is deferred so that all changes caused by one event go into the same batch.
       queueMicrotask(() => void pump());
       return promise;
     },

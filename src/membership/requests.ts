@@ -1,35 +1,35 @@
-/** Asks another member in agreement: returns the wanted reply, or throws an error that says whose fault it is. */
+/** Sends an agreement request to a member. Returns the expected reply, or throws an error that names the cause. */
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { sameEpoch } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
 
-/** A member that can't do its part just now. */
+/** A member is temporarily unable to do its part. */
 class Unable extends Error {
   override readonly name = 'Unable';
 }
 
-/** A message that does not fit the present state; the sender is told why. */
+/** A message is invalid in the current state. The reason is returned to the sender. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
 }
 
-/** `silent`: no session, or no answer in time. `disk`: it says that it can't store. */
+/** `silent` means no session or a timeout. `disk` means that the member reported a write failure. */
 export type Inability = 'silent' | 'disk';
 
 export interface AskingDeps {
   readonly request: (to: Member, body: Request, timeout: Millis) => Promise<Reply>;
   readonly timeout: Millis;
-  /** A member that refused knows this epoch number. */
+  /** Called with the highest epoch number reported in a refusal. */
   readonly seen: (number: number) => void;
-  /** A member could not do what it was asked at `askedAt` (monotonic ms). */
+  /** A member failed a request sent at `askedAt` (monotonic ms). */
   readonly failed: (member: NodeId, askedAt: Millis, why: Inability) => void;
-  /** A member refused: it is there, and can be asked. */
+  /** A member refused a request, which shows that it is responsive. */
   readonly answered: (member: NodeId) => void;
   readonly now: () => Millis;
 }
 
-/** The reply, if it is of the wanted type and for the same epoch; throws Unable or Refusal otherwise. */
+/** Returns the reply if it has the expected type and epoch. Throws Unable or Refusal otherwise. */
 export async function ask<T extends 'accept' | 'installed' | 'replicated'>(
   { request, timeout, seen, failed, answered, now }: AskingDeps,
   member: Member,
@@ -51,7 +51,7 @@ export async function ask<T extends 'accept' | 'installed' | 'replicated'>(
     throw new Refusal(`node ${member.id} refused: ${reply.reason}`);
   }
   if (reply.type !== wanted || !('epoch' in reply) || !sameEpoch(reply.epoch, message.epoch)) {
-    throw new Refusal(`node ${member.id} answered ${reply.type} to ${message.type}`);
+    throw new Refusal(`node ${member.id} sent an unexpected ${reply.type} reply to ${message.type}`);
   }
   return reply as Extract<Reply, { type: T }>;
 }

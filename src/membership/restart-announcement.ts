@@ -1,6 +1,6 @@
 /**
- * Announces that this daemon restarts, and lets requests to a peer's restarting daemon wait until it is back. Its
- * services go on meanwhile, so nothing is decided about them.
+ * Announces this daemon's restart, and holds requests to a restarting peer until it returns. The peer's services keep
+ * running during the restart, so no decisions are made about them.
  */
 import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -18,33 +18,33 @@ export interface RestartingDeps {
   readonly sessions: Pick<SessionPool, 'openTo' | 'request'>;
   /** Sends a heartbeat to all peers now. */
   readonly sendNow: () => void;
-  /** Why that peer must not be a member: then it is not waited for either. */
+  /** Returns the reason if the peer is barred, in which case it gets no hold either. */
   readonly barred: (peer: Member) => string | undefined;
   /** A view is active here. */
   readonly active: () => boolean;
-  /** From now on that peer is waited for. */
+  /** Called when a hold starts for that peer. */
   readonly began: (peer: NodeId) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export interface Restarting {
-  /** Announces the restart on all links and sessions. Resolves when all peers with a session know, or after TELL_MS. */
+  /** Announces the restart on all links and sessions. Resolves when all connected peers acknowledge it or time out. */
   announce(): Promise<void>;
-  /** Takes a heartbeat that counts. */
+  /** Processes an accepted heartbeat. */
   heard(heartbeat: Heartbeat): void;
-  /** The peer's kernel answers that nothing listens there. */
+  /** The peer's kernel reported that the port is closed. */
   refused(peer: NodeId): void;
   /** A peer announces its restart on its session. */
   says(peer: Member): void;
-  /** Hold of a peer that restarts its daemon; undefined when it is not waited for. */
+  /** The hold of a peer that is restarting its daemon, if any. */
   held(peer: NodeId): Hold | undefined;
   /** Sends a request on the session. One that changes the ledger or a service waits for a peer that restarts. */
   ask(to: Member, body: Request, timeout: Millis): Promise<Reply>;
 }
 
-const TELL_MS = 1_000;
-/** Heartbeats that announce the restart, in case some of them are lost. */
+const ANNOUNCE_TIMEOUT_MS = 1_000;
+/** The number of heartbeats that announce the restart, in case some are lost. */
 const BEATS = 3;
 const BEAT_GAP_MS = 20;
 
@@ -52,19 +52,19 @@ export function createRestarting(deps: RestartingDeps): Restarting {
   const { config, detector, sessions, clock } = deps;
   const holds = createHolds(config);
 
-  /** Begins the hold of a member that restarts: it keeps its place, once, for restart_hold. */
-  function says(member: Member): void {
+  /** Starts the hold of a restarting member, which keeps its place for restart_hold, once per incarnation. */
+  function beginHold(member: Member): void {
     const now = clock.now();
     if (!sameIncarnation(detector.peer(member.id, now)?.incarnation, member.incarnation)) return;
     const hold = holds.begin(member, now);
     if (hold === undefined) return;
-    deps.log.info({ peer: member.id }, 'a peer restarts its daemon: its services go on');
+    deps.log.info({ peer: member.id }, 'a peer is restarting its daemon; its services keep running');
     detector.hold(member.id, hold.until);
     deps.began(member.id);
   }
 
-  /** Takes a sign of life of the peer's host: while they come, there is no death verdict on a peer that restarts. */
-  function signs(peer: NodeId, speaker?: Incarnation): void {
+  /** Records a sign of life from the peer's host. A restarting peer is not declared dead while these arrive. */
+  function recordSignOfLife(peer: NodeId, speaker?: Incarnation): void {
     const until = holds.signs(peer, clock.now(), speaker);
     if (until !== undefined) detector.hold(peer, until);
   }
@@ -88,25 +88,27 @@ export function createRestarting(deps: RestartingDeps): Restarting {
 
   return {
     async announce() {
-      const told = config.votes.nodes.map(async ({ id }) => {
+      const notifications = config.votes.nodes.map(async ({ id }) => {
         const incarnation = sessions.openTo(id);
         if (incarnation === undefined) return;
-        await sessions.request({ id, incarnation }, { type: 'restarting' }, TELL_MS).catch(() => undefined);
+        await sessions
+          .request({ id, incarnation }, { type: 'restarting' }, ANNOUNCE_TIMEOUT_MS)
+          .catch(() => undefined);
       });
       for (let heartbeat = 0; heartbeat < BEATS; heartbeat++) {
         deps.sendNow();
         await pause(clock, BEAT_GAP_MS);
       }
-      await Promise.all(told);
+      await Promise.all(notifications);
     },
     heard(heartbeat) {
       const peer = { id: heartbeat.sender, incarnation: heartbeat.incarnation };
-      signs(peer.id, peer.incarnation);
+      recordSignOfLife(peer.id, peer.incarnation);
       holds.heard(peer, heartbeat.state === 'member', clock.now());
-      if (heartbeat.state === 'restarting') says(peer);
+      if (heartbeat.state === 'restarting') beginHold(peer);
     },
-    refused: (peer) => signs(peer),
-    says,
+    refused: (peer) => recordSignOfLife(peer),
+    says: beginHold,
     held,
     ask(to, body, timeout) {
       const waits = body.type === 'replicate' || body.type === 'perform';

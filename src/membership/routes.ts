@@ -15,8 +15,8 @@ export function linksOf(peers: readonly PeerView[], peer: NodeId): readonly Link
 }
 
 /**
- * Routes to a peer, best first: over links that are up, then those that lose long packets, then those that are down;
- * among equals the one heard last. A link on which the peer was never heard is no route.
+ * Returns the routes to a peer, best first: healthy links, links that drop large packets, then links that are down.
+ * The most recent heartbeat breaks ties. A link that has never received a heartbeat from the peer is omitted.
  */
 export function routesTo(
   peer: NodeId,
@@ -35,8 +35,8 @@ export function routesTo(
 }
 
 /**
- * Whether a session sits on a link that has been silent for warntime while another one is fine: its data may wait for
- * ever, and the peer would seem to have died although it is heard.
+ * Whether a session uses a link that has had no heartbeat for warntime while another link is healthy. The session could
+ * hang indefinitely, and the peer would appear dead although its heartbeats arrive.
  */
 export function isStranded(
   peer: NodeId,
@@ -51,7 +51,7 @@ export function isStranded(
   return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= 2 * timing.keepalive);
 }
 
-/** Ends the sessions that sit on a silent link and dials over a better one. */
+/** Closes sessions on failed links and reconnects over a better link. */
 export function moveSessions(
   sessions: Pick<SessionPool, 'remoteOf' | 'drop' | 'connect'>,
   peers: readonly PeerView[],
@@ -60,19 +60,19 @@ export function moveSessions(
   for (const { id, links } of peers) {
     const remote = sessions.remoteOf(id);
     if (remote === undefined || !isStranded(id, remote, config.links, links, config)) continue;
-    sessions.drop(id, 'its link is silent, another one is not');
+    sessions.drop(id, 'switching from a failed link to a working one');
     sessions.connect(id);
   }
 }
 
-/** Room for the headers, and for an answer in the same packet. */
-const AROUND_BYTES = 180;
-/** Packet length that every network has to let through; the limit as long as nothing is known. */
-const CAREFUL_BYTES = 576;
-const LEAST_BYTES = 200;
-const LONG_ENOUGH_BYTES = 1_400;
+/** Space for the headers and for an acknowledgment in the same packet. */
+const OVERHEAD_BYTES = 180;
+/** The packet size that every network must support. It applies until the path has been measured. */
+const SAFE_PACKET_BYTES = 576;
+const MIN_PIECE_BYTES = 200;
+const MAX_PACKET_BYTES = 1_400;
 
-/** Limit for the pieces of a session to that peer, bytes; undefined when the longest packets are known to arrive. */
+/** The maximum fragment size in bytes for a session, or undefined if full-size packets are known to arrive. */
 export function pieceLimit(
   peer: NodeId,
   remote: Address,
@@ -81,11 +81,11 @@ export function pieceLimit(
 ): number | undefined {
   const link = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
   if (paths.isWide(peer, link)) return undefined;
-  const longest = Math.min(paths.short(peer, link) ?? CAREFUL_BYTES, LONG_ENOUGH_BYTES);
-  return Math.max(longest - AROUND_BYTES, LEAST_BYTES);
+  const longest = Math.min(paths.short(peer, link) ?? SAFE_PACKET_BYTES, MAX_PACKET_BYTES);
+  return Math.max(longest - OVERHEAD_BYTES, MIN_PIECE_BYTES);
 }
 
-/** Dials again when a session waits for an answer on a link that seems to lose long packets: it may never come. */
+/** Reconnects if a session is waiting for a reply that may never arrive because its link drops large packets. */
 export function freeSession(
   sessions: Pick<SessionPool, 'remoteOf' | 'asks' | 'drop' | 'connect'>,
   links: readonly HeartbeatLink[],
@@ -94,6 +94,6 @@ export function freeSession(
 ): void {
   const isThere = sessions.remoteOf(peer)?.host === links[link]?.peers.get(peer)?.host;
   if (!isThere || !sessions.asks(peer)) return;
-  sessions.drop(peer, 'long packets get lost on its link');
+  sessions.drop(peer, 'the link drops large packets');
   sessions.connect(peer);
 }

@@ -1,9 +1,9 @@
 /**
- * A node that stood still for longer than a deadtime doubts itself: the others may have gone on without it. Until its
- * view has been confirmed it carries out nothing and orders nothing.
+ * A node that has stalled for longer than a deadtime may have been dropped from the cluster. It neither executes nor
+ * issues commands until its view is confirmed.
  *
- * A member asks its coordinator; the coordinator asks every member; each says whether that very view is active there. A
- * coordinator that doubts itself answers when it is sure. Without all their answers the view is given up.
+ * A member queries its coordinator, and the coordinator queries every member. Each replies whether that exact view is
+ * active. A stalled coordinator replies only after its own check. The view is abandoned unless all replies confirm it.
  */
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -17,28 +17,28 @@ export interface StallCheckDeps {
   readonly deadtime: Millis;
   readonly agreement: () => Agreement;
   readonly request: (to: Member, body: Request, timeout: Millis) => Promise<Reply>;
-  /** The doubt begins: what is queued must not be begun. */
+  /** Called when a stall is detected. Queued operations must not start. */
   readonly doubting: () => void;
-  /** The view has been given up: the others went on without this node. */
+  /** Called when the view has been abandoned because the other nodes continued without this node. */
   readonly overtaken?: () => void;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export interface StallCheck {
-  /** The event loop turned; to be called each keepalive. */
+  /** Records that the event loop is running. Call it every keepalive. */
   turned(): void;
   /**
-   * To be called right before anything is carried out or ordered, because an order may be read before any timer tells
-   * of the stall. Undefined when this node does not doubt itself; else resolves, within a deadtime, when that is over:
-   * in the same view, or in none.
+   * Call this immediately before executing or issuing a command, because a command may be read before any timer detects
+   * the stall. Returns undefined if no check is pending. Otherwise the promise resolves within a deadtime, with either
+   * the same view active or none.
    */
   confirmed(): Promise<void> | undefined;
-  /** Answers a member that doubts itself: whether its view is active here. */
+  /** Replies to a stalled member whether its view is active on this node. */
   answer(from: Member, epoch: Epoch): Promise<Reply>;
-  /** Since when this node doubts itself, monotonic ms. */
+  /** When the pending check started, in monotonic ms. */
   readonly since: Millis | undefined;
-  /** When it was last found to have stood still, monotonic ms: what came and went before that, it may not have seen. */
+  /** When the last stall was detected, in monotonic ms. This node may have missed transient events before then. */
   readonly last: Millis | undefined;
 }
 
@@ -48,7 +48,7 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
   let last: Millis | undefined;
   let doubt: { readonly since: Millis; readonly over: Promise<void> } | undefined;
 
-  function look(): void {
+  function detectStall(): void {
     const now = clock.now();
     const stalledMs = turnedAt === undefined ? 0 : now - turnedAt - keepalive;
     turnedAt = turnedAt === undefined ? undefined : Math.max(turnedAt, now);
@@ -58,7 +58,7 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
     if (view === undefined || doubt !== undefined) return;
     log.warn(
       { stalledMs: Math.round(stalledMs) },
-      'this node stood still for longer than deadtime: nothing is carried out before its view is confirmed',
+      'this node stalled for longer than deadtime; suspending operations until its view is confirmed',
     );
     // Set `doubt` first: callbacks below read it.
     const mine = { since: now, over: Promise.resolve().then(() => clear(view)) };
@@ -67,20 +67,20 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
   }
 
   async function clear(view: View): Promise<void> {
-    const unsure = await whoDoesNotConfirm(view);
+    const failure = await confirmationFailure(view);
     doubt = undefined;
     const { activeView } = deps.agreement();
-    // The view may have ended meanwhile, when another request that waited here was refused: the others went on all the
-    // same.
-    if (activeView === undefined && unsure !== undefined) return deps.overtaken?.();
+    // The view may already have ended because another pending request was refused. The other nodes have still
+    // continued without this node.
+    if (activeView === undefined && failure !== undefined) return deps.overtaken?.();
     if (!sameEpoch(activeView?.epoch, view.epoch)) return;
-    if (unsure === undefined) return log.info({}, 'the view is confirmed: this node goes on');
-    log.warn({ reason: unsure }, 'the view is not confirmed: this node gives it up');
+    if (failure === undefined) return log.info({}, 'view confirmed; resuming operations');
+    log.warn({ reason: failure }, 'view not confirmed; abandoning it');
     deps.agreement().abandonView();
     deps.overtaken?.();
   }
 
-  async function whoDoesNotConfirm({ epoch, members }: View): Promise<string | undefined> {
+  async function confirmationFailure({ epoch, members }: View): Promise<string | undefined> {
     const isCoordinator = epoch.proposer === self.id;
     const asked = members.filter((member) =>
       isCoordinator ? !sameMember(member, self) : member.id === epoch.proposer,
@@ -102,11 +102,11 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
 
   return {
     turned() {
-      look();
+      detectStall();
       turnedAt = clock.now();
     },
     confirmed() {
-      look();
+      detectStall();
       return doubt?.over;
     },
     async answer(from, epoch) {
@@ -115,11 +115,14 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
         reason,
         promised: deps.agreement().highestEpoch,
       });
-      look();
+      detectStall();
       if (epoch.proposer === self.id) await doubt?.over;
       const view = deps.agreement().activeView;
-      if (view === undefined || !sameEpoch(view.epoch, epoch)) return refused('that view is not active here');
-      return includesMember(view.members, from) ? { type: 'done' } : refused('no member of that view');
+      if (view === undefined || !sameEpoch(view.epoch, epoch))
+        return refused('that view is not active on this node');
+      return includesMember(view.members, from)
+        ? { type: 'done' }
+        : refused('the sender is not a member of that view');
     },
     get last() {
       return last;

@@ -1,10 +1,10 @@
 /**
- * Decides what a node without a view may do: form one with everybody, go on alone as the last survivor, or wait. Pure.
+ * Decides whether a node without a view forms one with all nodes, continues alone as the last survivor, or waits.
  *
- * Nothing is started before each missing node is here, fenced in this start-up, or confirmed down. What is stored only
- * decides whether this node may fence on its own: if it could go on from an old record alone, two nodes that lost each
- * other would both go on after a power cut. A daemon that was away for a moment within one boot has no old record: it
- * may fence as the one before it.
+ * No service starts until each missing node has joined, been fenced during this startup, or been confirmed down. Stored
+ * state only decides whether this node may fence on its own. If an old record were enough to continue, two disconnected
+ * nodes would both continue after a power outage. The state of a daemon that restarted quickly within one boot is not
+ * stale, so it may fence just as its predecessor could.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from './ledger.ts';
@@ -13,65 +13,65 @@ import type { Ledger, Member, NodeId } from './types.ts';
 export interface StartUpInput {
   readonly self: NodeId;
   readonly configured: readonly NodeId[];
-  /** Nodes that are up and have no view either; without self. */
+  /** Other nodes that are up and also have no view. */
   readonly joining: readonly NodeId[];
-  /** Nodes that are heard, but can't take part yet: still looking at what runs there, or without a session. */
+  /** Live nodes that cannot participate yet because they are probing their services or have no session. */
   readonly arriving: readonly NodeId[];
-  /** Arriving nodes in a state that only a later version knows. */
+  /** Arriving nodes in a state defined by a newer version. */
   readonly foreign?: readonly NodeId[];
-  /** Nodes from whose addresses datagrams come that this one can't read: they are alive, with another key. */
+  /** Nodes whose addresses send unreadable datagrams. They are alive but use a different key. */
   readonly unread?: readonly NodeId[];
   readonly confirmedDown: readonly NodeId[];
-  /** ms since this daemon began to listen. */
+  /** Milliseconds since this daemon started listening. */
   readonly waited: Millis;
   readonly initdead: Millis;
   readonly ledger: Ledger;
   /** Stored members of the proposals promised since the last view that was active. */
   readonly known: readonly Member[];
-  /** Votes of self and the joining suffice without the two-node rule. */
+  /** Whether this node and the joining nodes have quorum without the two-node rule. */
   readonly quorateByVotes: boolean;
-  /** The view could fence: by votes, or by the two-node rule. Only then may it be formed without the missing. */
+  /** Whether the view could fence, by votes or the two-node rule. Only then may it form without the missing nodes. */
   readonly quorate?: boolean;
   readonly startupFencing: boolean;
-  /** This daemon takes the place of another, which could have gone on without the missing a moment ago. */
+  /** Set if this daemon replaces one that could have continued without the missing nodes a moment ago. */
   readonly resumes?: Resumed | undefined;
-  /** This daemon takes the place of another, which had the witness's vote a moment ago. */
+  /** Whether this daemon replaces one that held the witness's vote a moment ago. */
   readonly wasWitnessed?: boolean;
 }
 
 export interface Resumed {
   readonly deadtime: Millis;
   readonly restartHold: Millis;
-  /** Nodes whose kernel answers that no daemon listens there: it may restart as well. */
+  /** Nodes whose kernel reports a closed port. Their daemons may be restarting too. */
   readonly refusing: readonly NodeId[];
 }
 
 export type StartUpDecision =
   | { readonly kind: 'form'; readonly why: string }
-  /** `patience`: ms after the daemon began to listen when this wait is over. `alone`: this node goes on then. */
+  /** The wait ends `patience` ms after the daemon started listening. If `alone` is set, this node then continues. */
   | {
       readonly kind: 'wait-initdead';
       readonly missing: readonly NodeId[];
       readonly patience: Millis;
       readonly alone: boolean;
     }
-  /** Only the missing nodes or an operator end this. */
+  /** This wait ends only when the missing nodes join or an operator intervenes. */
   | { readonly kind: 'wait-for-all'; readonly missing: readonly NodeId[] };
 
 export function decideStartUp(input: StartUpInput): StartUpDecision {
   const here = new Set([input.self, ...input.joining, ...input.confirmedDown]);
   const missing = input.configured.filter((id) => !here.has(id));
-  if (missing.length === 0) return { kind: 'form', why: 'every node is here' };
-  // A node that is heard gets twice the time: it must not be fenced for being slow to probe its services.
+  if (missing.length === 0) return { kind: 'form', why: 'all nodes are present' };
+  // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
   const resumed = arriving || input.quorate === false ? undefined : input.resumes;
-  // Nobody is about to come who was gone a moment ago, and the watchdog is not fed before the witness has been asked.
+  // Nodes that were down a moment ago are not expected, and the watchdog is not fed until the witness is queried.
   const wasAlone = !arriving && input.wasWitnessed === true && missing.every((id) => wasGone(input, id));
   const initdead = wasAlone ? 0 : (arriving ? 2 : 1) * input.initdead;
-  const patience = resumed ? patienceOf(resumed, missing) : initdead;
+  const timeout = resumed ? resumeTimeout(resumed, missing) : initdead;
   const then = withoutMissing(input, missing, resumed !== undefined);
-  return input.waited < patience
-    ? { kind: 'wait-initdead', missing, patience, alone: then.kind === 'form' }
+  return input.waited < timeout
+    ? { kind: 'wait-initdead', missing, patience: timeout, alone: then.kind === 'form' }
     : then;
 }
 
@@ -80,12 +80,12 @@ function withoutMissing(
   missing: readonly NodeId[],
   resumes: boolean,
 ): Extract<StartUpDecision, { readonly kind: 'form' | 'wait-for-all' }> {
-  // That node is alive, and a view without it would have it fenced.
+  // That node is alive, and a view without it would fence it.
   if (missing.some((id) => input.foreign?.includes(id))) return { kind: 'wait-for-all', missing };
   if (resumes)
-    return { kind: 'form', why: 'the daemon before this one could have gone on without the missing' };
+    return { kind: 'form', why: 'the previous daemon could have continued without the missing nodes' };
   if (input.quorate !== false && missing.every((id) => isLastSurvivorOver(input, id))) {
-    return { kind: 'form', why: 'this node fenced the missing ones and went on alone before it stopped' };
+    return { kind: 'form', why: 'this node fenced the missing nodes and ran alone before it stopped' };
   }
   if (input.quorateByVotes && input.startupFencing) {
     return { kind: 'form', why: 'quorate by votes after initdead' };
@@ -93,7 +93,7 @@ function withoutMissing(
   return { kind: 'wait-for-all', missing };
 }
 
-function patienceOf({ deadtime, restartHold, refusing }: Resumed, missing: readonly NodeId[]): Millis {
+function resumeTimeout({ deadtime, restartHold, refusing }: Resumed, missing: readonly NodeId[]): Millis {
   return missing.some((id) => refusing.includes(id)) ? Math.max(deadtime, restartHold) : deadtime;
 }
 
@@ -102,7 +102,7 @@ function wasGone({ ledger, known }: StartUpInput, missing: NodeId): boolean {
   return (standing === 'left' || standing === 'fenced') && !known.some(({ id }) => id === missing);
 }
 
-/** Whether the missing node is stored as fenced, nothing was promised with it since, and it has not come back. */
+/** Whether the missing node is recorded as fenced, is in no proposal promised since, and has not returned. */
 function isLastSurvivorOver(input: StartUpInput, missing: NodeId): boolean {
   const promised = input.known.some((member) => member.id === missing);
   const isBack = input.unread?.includes(missing) === true;

@@ -1,4 +1,4 @@
-/** The types of agreement live in src/wire, because they travel; membership's users find them here. */
+/** Re-exports the agreement types, which are defined in src/wire because they are sent between nodes. */
 import type { Address } from '#src/host/ports.ts';
 import type { NodeId } from '#src/wire/types.ts';
 
@@ -16,7 +16,7 @@ export type {
   View,
 } from '#src/wire/types.ts';
 
-/** A link of this node, and where its peers are on it. */
+/** A heartbeat link with the addresses of this node and its peers. */
 
 export interface HeartbeatLink {
   readonly name: string;

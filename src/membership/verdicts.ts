@@ -1,15 +1,15 @@
 /**
- * Gives verdicts on silent peers when they are due, but checks first whether this node itself was stalled.
+ * Declares peers late or dead when their deadlines pass, after checking whether this node itself has stalled.
  *
- * A peer may seem silent because this node stood still, with heartbeats waiting in its sockets. So a verdict falls one
- * turn of the event loop after it is due; after a long stall, a warntime later: a healthy peer may take that long to
- * hear us again and say so.
+ * After a local stall, a peer's heartbeats may still be queued in the sockets. A verdict is therefore deferred by one
+ * event loop iteration, or by a warntime after a long stall, because a healthy peer may need that long to echo our
+ * heartbeats again.
  */
 import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { Detector, PeerChange } from './detector.ts';
 
 export interface Verdicts {
-  /** Sets the timer for the next verdict: a heartbeat may have changed when it is due. */
+  /** Sets the timer for the next verdict. Call it after a heartbeat, which may change the deadline. */
   arm(): void;
   stop(): void;
 }
@@ -26,44 +26,45 @@ export interface VerdictsDeps {
 export function createVerdicts(deps: VerdictsDeps): Verdicts {
   const { detector, keepalive, warntime, clock, log } = deps;
   let timer: Cancel = () => {};
-  /** When the verdict is due that `timer` is for. */
+  /** The deadline for which `timer` is set. */
   let armedFor: Millis = Infinity;
-  /** When `timer` fires: later than `armedFor` if the verdict was overdue already, on a peer that comes and goes. */
+  /** When `timer` fires. This is later than `armedFor` if the verdict on a flapping peer was already overdue. */
   let firesAt: Millis = Infinity;
-  /** A verdict is being delayed: heartbeats that come meanwhile must not put it off for ever. */
-  let doubting = false;
+  /** A verdict is being deferred. Heartbeats that arrive during the delay must not postpone it indefinitely. */
+  let deferring = false;
   let stopped = false;
 
   function arm(): void {
-    if (doubting || stopped) return;
+    if (deferring || stopped) return;
     const due = detector.nextCheck();
-    // Each heartbeat puts the verdict off: a timer that fires too early looks again, so it need not be set again.
+    // Each heartbeat postpones the verdict. A timer that fires early rearms itself, so it need not be reset here.
     if (due === undefined || due >= armedFor) return;
     timer();
     armedFor = due;
     firesAt = Math.max(due, clock.now());
-    timer = clock.after(firesAt - clock.now(), look);
+    timer = clock.after(firesAt - clock.now(), onTimer);
   }
 
-  function look(): void {
+  function onTimer(): void {
     armedFor = Infinity;
     const due = detector.nextCheck();
     if (due === undefined || due > clock.now()) arm();
-    else doubt(due, clock.now() - firesAt);
+    else defer(due, clock.now() - firesAt);
   }
 
-  function doubt(due: Millis, stalled: Millis): void {
-    doubting = true;
-    const stoodStill = stalled > warntime;
-    if (stoodStill) log.warn({ stalledMs: Math.round(stalled) }, 'this node stood still; judging nobody yet');
-    // A verdict that was due long ago is on a peer that is heard again: its next heartbeat says whether it hears us.
+  function defer(due: Millis, stalled: Millis): void {
+    deferring = true;
+    const hasStalled = stalled > warntime;
+    if (hasStalled)
+      log.warn({ stalledMs: Math.round(stalled) }, 'this node stalled; deferring failure detection');
+    // A long overdue verdict concerns a peer that has just returned. Its next heartbeat shows whether it receives ours.
     const overdue = clock.now() - due > warntime;
-    const pause = stoodStill ? warntime : overdue ? keepalive : 1;
+    const pause = hasStalled ? warntime : overdue ? keepalive : 1;
     const judgeAt = clock.now() + pause;
     timer = clock.after(pause, () => {
       const late = clock.now() - judgeAt;
-      if (late > warntime) return doubt(judgeAt, late);
-      doubting = false;
+      if (late > warntime) return defer(judgeAt, late);
+      deferring = false;
       for (const change of detector.check(clock.now())) deps.changed(change);
       arm();
     });

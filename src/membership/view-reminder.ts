@@ -1,6 +1,6 @@
 /**
- * As coordinator: tells members that show no view that theirs is active, in case the `activate` message was lost. A
- * node that has just joined would otherwise wait for ever to be asked into a view that it is in.
+ * On the coordinator, resends `activate` to members that report no view, in case the message was lost. A node that has
+ * just joined would otherwise wait indefinitely for admission to a view that already includes it.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Detector } from './detector.ts';
@@ -15,11 +15,11 @@ export interface RemindingDeps
 
 export interface Reminding {
   active(): void;
-  /** To be called each keepalive. */
+  /** Call this every keepalive. */
   look(): void;
 }
 
-/** Keepalives that a member gets to show its new view. */
+/** The number of keepalives within which a member should report its new view. */
 const GRACE = 3;
 
 export function createReminding(deps: RemindingDeps): Reminding {
@@ -31,7 +31,7 @@ export function createReminding(deps: RemindingDeps): Reminding {
     if (epoch === undefined) return;
     const reply = await deps.request(member, { type: 'activate', epoch }, deadtime).catch(() => undefined);
     const agreement = deps.agreement();
-    // The member has promised another view since, so this one can't go on with it.
+    // The member has since promised another view, so this view cannot continue.
     if (reply?.type === 'refused' && sameEpoch(agreement.activeView?.epoch, epoch)) agreement.abandonView();
   }
 

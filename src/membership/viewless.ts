@@ -1,13 +1,13 @@
-/** Notices peers that are heard, but have long said they have no active view: a node that can't store forms none. */
+/** Detects live peers that keep reporting no active view, as a node does when it cannot write its ledger. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { NodeId } from './types.ts';
 
 export interface Viewless {
   heard(heartbeat: Heartbeat, at: Millis): void;
-  /** Forgets earlier heartbeats: a view is active, and the peers took part in it. */
+  /** Discards earlier heartbeats, because the peers have taken part in the view that is now active. */
   forget(): void;
-  /** That peer has shown no view for longer than `limit` ms. */
+  /** Whether the peer has reported no view for longer than `limit` ms. */
   longer(peer: NodeId | undefined, limit: Millis, now: Millis): boolean;
 }
 

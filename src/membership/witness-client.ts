@@ -1,8 +1,8 @@
 /**
- * Client of the witness: asks for its vote, and knows for which view this node has it.
+ * Requests the witness's vote and tracks the view for which this node holds it.
  *
- * A grant counts for a deadtime from when it was asked for. The witness keeps it for twice as long, so another side
- * never has the vote while it still counts here.
+ * A grant is valid for a deadtime from the request. The witness reserves the vote for twice as long, so another
+ * partition never receives it while it is still valid here.
  */
 import {
   type Address,
@@ -31,32 +31,32 @@ export interface WitnessClientDeps extends Pick<Host, 'datagrams' | 'random' | '
   readonly keepalive: Millis;
   readonly deadtime: Millis;
   readonly keys: ClusterKeys;
-  /** View to ask the vote for, read each keepalive; undefined: only check that the witness is there. */
+  /** The view to request the vote for, read every keepalive. If undefined, only reachability is checked. */
   readonly wanted: () => Wish | undefined;
-  /** A vote was granted, refused or has run out, or the witness is silent, or back. */
+  /** Called when a vote is granted, refused or expires, or when the witness's reachability changes. */
   readonly changed: () => void;
   readonly sawEpoch: (number: number) => void;
 }
 
 export interface WitnessState {
-  /** The witness has answered within a deadtime. */
+  /** Whether the witness has responded within the last deadtime. */
   readonly reachable: boolean;
-  /** ms since its last answer; undefined when it never answered. */
+  /** Milliseconds since the last response, if there was one. */
   readonly silentFor: Millis | undefined;
-  /** For which view this node has the vote, and since when (wall clock). */
+  /** The view for which this node holds the vote, and since when (wall clock). */
   readonly grant: { readonly epoch: Epoch; readonly since: Millis } | undefined;
-  /** Nodes that have the vote, as last heard. */
+  /** The nodes that hold the vote according to the last response. */
   readonly holders: readonly NodeId[];
-  /** Why the vote was refused last; empty when it was not. */
+  /** The reason for the last refusal, or empty. */
   readonly why: string;
 }
 
 export interface WitnessClient {
-  /** Begins to ask. Never rejects: a socket that can't be opened is tried again. */
+  /** Starts polling. Never rejects, because opening the socket is retried. */
   start(): Promise<void>;
-  /** Asks at once, and repeats it for at most two keepalives. Resolves with whether the vote is granted. */
+  /** Requests the vote immediately and retries for up to two keepalives. Resolves with whether it was granted. */
   ask(wish: Wish): Promise<boolean>;
-  /** Whether the vote counts for that view now. */
+  /** Whether the vote is currently valid for that view. */
   granted(epoch: Epoch): boolean;
   useKeys(keys: ClusterKeys): void;
   readonly state: WitnessState;
@@ -71,10 +71,10 @@ interface Pending {
 
 interface Grant {
   readonly epoch: Epoch;
-  /** When the grant was last asked for, monotonic ms. */
+  /** When the grant was last requested, in monotonic ms. */
   readonly at: Millis;
   readonly sequence: number;
-  /** Begin of the grant, wall clock. */
+  /** The start of the grant, in wall-clock time. */
   readonly since: Millis;
 }
 
@@ -84,7 +84,7 @@ const TRIES_PER_KEEPALIVE = 4;
 export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   const { self, address, clock, keepalive, deadtime, log } = deps;
   const pending = new Map<number, Pending>();
-  const askers = new Set<() => void>();
+  const waiters = new Set<() => void>();
   let requests: Sealer = createSealer(witnessKeys(deps.keys, 'request'), deps.random);
   let answers: Sealer = createSealer(witnessKeys(deps.keys, 'answer'), deps.random);
   let socket: DatagramSocket | undefined;
@@ -120,19 +120,19 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     return grant !== undefined && sameEpoch(grant.epoch, epoch) && clock.now() - grant.at < deadtime;
   }
 
-  function tell(): void {
-    tellAskers();
+  function notify(): void {
+    notifyWaiters();
     deps.changed();
   }
 
-  function tellAskers(): void {
-    for (const asker of [...askers]) asker();
+  function notifyWaiters(): void {
+    for (const waiter of [...waiters]) waiter();
   }
 
   function expire(): void {
     grant = undefined;
-    log.warn({}, "the witness's vote was not confirmed for a deadtime: it does not count any more");
-    tell();
+    log.warn({}, "the witness's vote expired because it was not renewed within deadtime");
+    notify();
   }
 
   function accept(epoch: Epoch, asked: number, at: Millis): void {
@@ -143,7 +143,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     if (sameEpoch(refusal?.epoch, epoch)) refusal = undefined;
     expiry();
     expiry = clock.after(Math.max(at + deadtime - clock.now(), 0), expire);
-    if (isNew) tell();
+    if (isNew) notify();
   }
 
   function refused(epoch: Epoch, asked: number, why: string): void {
@@ -151,25 +151,25 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     if (grant !== undefined && sameEpoch(grant.epoch, epoch) && asked > grant.sequence) {
       grant = undefined;
       expiry();
-      log.warn({ why }, 'the witness has taken its vote back');
+      log.warn({ why }, 'the witness revoked its vote');
     }
-    tell();
+    notify();
   }
 
-  function heard(answer: WitnessAnswer): void {
+  function handleAnswer(answer: WitnessAnswer): void {
     const request = pending.get(answer.sequence);
     const isMine = answer.node === self.id && sameIncarnation(answer.incarnation, self.incarnation);
     if (request === undefined || !isMine) return;
     pending.delete(answer.sequence);
     lastAnswer = clock.now();
     holders = answer.holder?.members ?? [];
-    // An epoch that this node has only asked for has not been used yet.
+    // An epoch for which this node has only requested the vote is still unused.
     const holder = answer.holder?.epoch;
     const isOwn = holder?.proposer === self.id && sameIncarnation(holder.incarnation, self.incarnation);
     if (holder !== undefined && !isOwn) deps.sawEpoch(holder.number);
     witness = answer.witness;
     const { wish } = request;
-    // The request did not carry the witness's present name (not known yet, or changed since): ask again.
+    // Retry if the request did not contain the witness's current name, which was unknown or has changed.
     if (request.witness !== witness) send(wish);
     else if (wish !== undefined && answer.granted) accept(wish.epoch, answer.sequence, request.at);
     else if (wish !== undefined) refused(wish.epoch, answer.sequence, answer.why);
@@ -180,7 +180,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     const now = isReachable() || (lastAnswer === undefined && clock.now() - startedAt < deadtime);
     if (now === wasReachable) return;
     wasReachable = now;
-    tell();
+    notify();
   }
 
   async function open(): Promise<void> {
@@ -188,19 +188,19 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     try {
       const opened = await deps.datagrams.open(
         { host: any, port: 0 },
-        // The sender's address proves nothing: a host with several may answer from another one. The key is the proof.
+        // The key authenticates the reply. The source address is ignored because a multihomed host may use any.
         (packet) => {
           const plain = answers.open(packet);
           const answer = plain === undefined ? undefined : decodeWitnessAnswer(plain);
-          if (answer !== undefined && !stopped) heard(answer);
+          if (answer !== undefined && !stopped) handleAnswer(answer);
         },
-        (error) => log.debug({ error: error.message }, 'the witness could not be asked'),
+        (error) => log.debug({ error: error.message }, 'cannot contact the witness'),
       );
       if (stopped) opened.close();
       else socket = opened;
     } catch (error) {
       if (!(error instanceof HostError)) throw error;
-      log.debug({ error: error.message }, 'no socket to ask the witness');
+      log.debug({ error: error.message }, 'cannot open a socket for the witness');
     }
   }
 
@@ -225,10 +225,10 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
       let cancel: Cancel = () => {};
       const end = (result: boolean): void => {
         cancel();
-        askers.delete(look);
+        waiters.delete(check);
         resolve(result);
       };
-      const look = (): void => {
+      const check = (): void => {
         if (granted(wish.epoch)) end(true);
         else if (stopped || sameEpoch(refusal?.epoch, wish.epoch)) end(false);
       };
@@ -240,7 +240,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
       };
       if (granted(wish.epoch)) return Promise.resolve(true);
       if (sameEpoch(refusal?.epoch, wish.epoch)) refusal = undefined;
-      askers.add(look);
+      waiters.add(check);
       attempt();
       return promise;
     },
@@ -262,7 +262,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
       stopped = true;
       timer();
       expiry();
-      tellAskers();
+      notifyWaiters();
       socket?.close();
     },
   };

@@ -1,7 +1,7 @@
-/** Abilities that this version has and not every other one, as sessions and heartbeats announce them. */
+/** Optional capabilities of this version, which sessions and heartbeats announce. */
 import type { Ability } from './types.ts';
 
-/** Abilities by their numbers in the protocol; 0 means nothing, and 2 is reserved. */
+/** Abilities indexed by protocol number. 0 is unused and 2 is reserved. */
 const ABILITIES: readonly (Ability | undefined)[] = [
   undefined,
   'refuses-unknown',
@@ -16,7 +16,7 @@ export function writeAbilities(abilities: readonly Ability[]): number[] {
   return abilities.map((ability) => ABILITIES.indexOf(ability));
 }
 
-/** Abilities in a message, without those that this version does not know. */
+/** Decodes the abilities in a message, ignoring unknown ones. */
 export function readAbilities(wire: readonly number[] | null | undefined): readonly Ability[] {
   return (wire ?? []).flatMap((number) => ABILITIES[number] ?? []);
 }

@@ -1,14 +1,14 @@
 /**
- * Binds this node's address on each link. One bound link is enough to start with: where a cable, a switch or an
- * interface is dead, systemd-networkd and NetworkManager take the address away, and the other links are there for just
- * that. Addresses that can't be bound are tried again, also a port that another program has. Another picketd of this
- * node would have all of them, and is found before, at its control socket. A socket once bound stays so: the kernel
- * uses it again when its address is back.
+ * Binds this node's address on each link. One bound link is enough to start, because systemd-networkd and
+ * NetworkManager remove the address when a cable, switch or interface fails, and redundant links exist for exactly that
+ * case. Failed binds are retried, even if another program is using the port. A second picketd on this node is detected
+ * earlier, through its control socket. A bound socket stays open, and the kernel resumes using it when the address
+ * returns.
  */
 import { type Cancel, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 
 export interface BindingDeps {
-  /** How many links there are. */
+  /** The number of links. */
   readonly count: number;
   /** Binds one link. Rejects with HostError. */
   readonly open: (link: number) => Promise<{ close(): void }>;
@@ -19,7 +19,7 @@ export interface BindingDeps {
 export interface Binding {
   /** Binds all links. Rejects with HostError when no address can be bound. */
   start(): Promise<void>;
-  /** Links that are not bound yet, and why. */
+  /** The links that are not bound yet, with the reason for each. */
   readonly missing: ReadonlyMap<number, string>;
   stop(): void;
 }
@@ -32,7 +32,7 @@ export function createBinding({ count, open, clock, log }: BindingDeps): Binding
   let timer: Cancel = () => {};
   let stopped = false;
 
-  /** Binds one link; returns why that is not possible now. */
+  /** Binds one link and returns the error, if any. */
   async function bind(link: number): Promise<HostError | undefined> {
     try {
       const socket = await open(link);
@@ -53,13 +53,13 @@ export function createBinding({ count, open, clock, log }: BindingDeps): Binding
     for (const socket of sockets.splice(0)) socket.close();
   }
 
-  async function again(): Promise<void> {
+  async function retry(): Promise<void> {
     for (const link of [...missing.keys()]) await bind(link);
-    later();
+    scheduleRetry();
   }
 
-  function later(): void {
-    if (missing.size > 0 && !stopped) timer = clock.after(BIND_AGAIN_MS, () => void again());
+  function scheduleRetry(): void {
+    if (missing.size > 0 && !stopped) timer = clock.after(BIND_AGAIN_MS, () => void retry());
   }
 
   return {
@@ -73,8 +73,9 @@ export function createBinding({ count, open, clock, log }: BindingDeps): Binding
         stop();
         throw errors.find(({ code }) => code === 'EADDRINUSE') ?? errors[0];
       }
-      for (const { message } of errors) log.warn({ error: message }, 'starting without a link');
-      later();
+      for (const { message } of errors)
+        log.warn({ error: message }, 'cannot bind a link; starting without it');
+      scheduleRetry();
     },
     missing,
     stop,

@@ -1,4 +1,4 @@
-/** SHA-256 in hex, for files that must be known to be whole. */
+/** SHA-256 in hex, for verifying file integrity. */
 import { hash } from 'node:crypto';
 
 export function checksum(text: string): string {

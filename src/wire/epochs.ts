@@ -3,7 +3,7 @@
 import type { picket } from './messages.js';
 import type { Epoch, Incarnation, LedgerRecord, Member } from './types.ts';
 
-/** A uint64 as protobufjs hands it out: a number, or a Long above 2^53. */
+/** A uint64 as protobufjs returns it: a number, or a Long above 2^53. */
 export type WireNumber = number | { readonly low: number; readonly high: number } | null | undefined;
 
 export class WireError extends Error {
@@ -22,7 +22,7 @@ export function writeIncarnation(incarnation: Incarnation): { boot: Uint8Array; 
 }
 
 export function readIncarnation(wire: picket.Incarnation.$Properties | null | undefined): Incarnation {
-  if (wire?.boot?.length !== 16) throw new WireError('incarnation without a boot id of 16 bytes');
+  if (wire?.boot?.length !== 16) throw new WireError('incarnation without a 16-byte boot ID');
   return { boot: bootText(wire.boot), count: wire.count ?? 0 };
 }
 
@@ -47,7 +47,7 @@ export function readMember(wire: picket.Member.$Properties): Member {
   return { id: wire.id ?? 0, incarnation: readIncarnation(wire.incarnation) };
 }
 
-/** JSON of each record's value, kept: a record never changes in place, but goes to all members with every view. */
+/** Caches the JSON of each value, because records are immutable and are sent to all members with every view. */
 const texts = new WeakMap<LedgerRecord, string>();
 
 export function valueText(record: LedgerRecord): string {
@@ -82,17 +82,16 @@ function readJson(text: string): unknown {
   }
 }
 
-/** Most boot ids remembered; beyond that all are forgotten, so that incoming datagrams can't fill the memory. */
+/** The caches are cleared at this size, so that incoming datagrams cannot exhaust memory. */
 const LIMIT = 256;
 
 const bytesOf = new Map<string, Uint8Array>();
-/** Texts by the first four bytes of the boot id, which are random. */
+/** Hex strings indexed by the first four bytes of the boot ID, which are random. */
 const textOf = new Map<number, { readonly bytes: Uint8Array; readonly text: string }>();
 
 /**
- * Converts boot ids between bytes and text. A cluster has a handful of them, and every heartbeat names all: so each is
- * converted once and remembered, and equal ones are the same string. Bytes of a boot id in hex. They are shared: nobody
- * may change them.
+ * Converts a hex boot ID to bytes. A cluster has few boot IDs and every heartbeat contains all of them, so conversions
+ * are cached in both directions. The result is shared and must not be modified.
  */
 export function bootBytes(text: string): Uint8Array {
   const known = bytesOf.get(text);

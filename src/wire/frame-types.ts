@@ -1,32 +1,32 @@
-/** Values inside frames of which a later version may have more. */
+/** Enumerations in frames, which newer versions may extend. */
 import { WireError } from './epochs.ts';
 import type { picket } from './messages.js';
 import type { PartReport, ServiceReport } from './types.ts';
 
-/** A value or a message that only a later version knows. Other requests of that node are not affected. */
+/** A value or message from a newer version. Other requests from that node are not affected. */
 export class UnknownValue extends WireError {}
 
-/** Returns the word if it is one of `words`; else throws UnknownValue. */
-export function oneOf<T extends string>(words: readonly T[], word: string | null | undefined): T {
-  const known = words.find((one) => one === word);
-  if (known === undefined) throw new UnknownValue(`unknown word ${word ?? ''}`);
+/** Returns the value if it is allowed, and throws UnknownValue otherwise. */
+export function oneOf<T extends string>(allowed: readonly T[], value: string | null | undefined): T {
+  const known = allowed.find((one) => one === value);
+  if (known === undefined) throw new UnknownValue(`unknown value ${value ?? ''}`);
   return known;
 }
 
 export function readPart({ resource, state, reason }: picket.Part.$Properties): PartReport {
-  // Anything unknown is no proof.
+  // An unknown state does not prove that the resource has stopped.
   const known = state === 'stopped' || state === 'retried' ? state : 'may-run';
   return { resource: resource ?? '', state: known, why: reason ?? '' };
 }
 
 export function readState(state: string | null | undefined): ServiceReport['state'] {
-  // Anything unknown is no proof.
+  // An unknown state does not prove that the service has stopped.
   return state === 'stopped' || state === 'running' ? state : 'may-run';
 }
 
 /**
- * An order to a member. `stop-changed` and `start-changed`: a running service stops, then starts, the resources that
- * the present configuration changes; `release`: the service is left alone; `lend`: another node may use its disks, too.
+ * A command to a member. `stop-changed` and `start-changed` stop and start the resources of a running service that the
+ * current configuration changes. `release` stops managing the service. `lend` lets another node share its disks.
  */
 export type Operation =
   | 'start'
@@ -43,7 +43,7 @@ export type Operation =
   | 'keep-paused'
   | 'pause';
 
-/** Names of the operations in frames: those of the first release. */
+/** Frames keep the operation names of the first release. */
 const OPERATION_NAMES: Readonly<Record<Operation, string>> = {
   start: 'start',
   stop: 'stop',

@@ -28,9 +28,9 @@ import type {
   ServiceReport,
 } from './types.ts';
 
-/** Step of a fence: `off` until that is proven; `power-on` after it has been recorded. */
+/** A fencing step: `off` until the node is confirmed off, then `power-on` after that has been recorded. */
 export type FenceStep = 'off' | 'power-on';
-/** Action of a fence: `configured` in cluster.xml, or what an operator asked for. */
+/** The fence action: either the one `configured` in cluster.xml or the one that an operator requested. */
 export type FenceAction = 'configured' | 'off' | 'reboot';
 
 export type Request =
@@ -54,7 +54,7 @@ export type Request =
       readonly version: number;
       readonly service: string;
       readonly operation: Operation;
-      /** For `migrate`: the node to which the service goes. */
+      /** The destination node for `migrate`. */
       readonly target?: NodeId;
     }
   | {
@@ -67,13 +67,13 @@ export type Request =
       readonly partial?: readonly PartReport[];
     }
   | { readonly type: 'forward'; readonly command: string; readonly argument: string }
-  /** After a long stall of the sender: is that view still the active one? `done`, or refused. */
+  /** Asks, after the sender has stalled, whether the view is still active. The reply is `done` or `refused`. */
   | { readonly type: 'confirm'; readonly epoch: Epoch }
-  /** Asks how long ago the receiver got the last heartbeat of that node that it has echoed. */
+  /** Asks for the age of the last heartbeat from that node that the receiver has echoed. */
   | { readonly type: 'silence'; readonly epoch: Epoch; readonly node: NodeId }
-  /** The sender's daemon ends now and comes back; its services go on. */
+  /** The sender's daemon is restarting. Its services keep running. */
   | { readonly type: 'restarting' }
-  /** Asks the receiver to fence a node, as the coordinator could not. `version`: of the ledger that records it. */
+  /** Delegates fencing after the coordinator has failed. `version` is the ledger version that records the fence. */
   | {
       readonly type: 'fence';
       readonly epoch: Epoch;
@@ -82,10 +82,10 @@ export type Request =
       readonly node: NodeId;
       readonly step: FenceStep;
       readonly action: FenceAction;
-      /** For `power-on`: the method that proved the node off. */
+      /** For `power-on`, the method that confirmed the node off. */
       readonly method: string;
     }
-  /** A step of a change of cluster.xml; the answer comes as `forwarded`. `argument` and answer are JSON. */
+  /** One step of a cluster.xml change. The reply is `forwarded`. Both `argument` and the result are JSON. */
   | {
       readonly type: 'configure';
       readonly epoch: Epoch;
@@ -110,7 +110,7 @@ export type Reply =
       readonly ok: boolean;
       readonly reason: string;
       readonly state: ServiceReport['state'];
-      /** With `may-run`: a migration of it may be under way, and can't be cancelled. */
+      /** With `may-run`: a migration may be in progress and cannot be canceled. */
       readonly migrating?: true;
       /** With a failed stop: the guest was migrated without Picket, and may run outside the cluster. */
       readonly movedAway?: true;
@@ -125,12 +125,12 @@ export type Reply =
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
-  /** `promised`: the highest epoch number the refuser knows, so that a proposer can go above it. */
+  /** `promised` is the highest epoch number known to the refusing node, so that the proposer can exceed it. */
   | {
       readonly type: 'refused';
       readonly reason: string;
       readonly promised: number;
-      /** The refuser can't do its part (its disk): not held against the proposal, but against the refuser. */
+      /** The fault lies with the refusing node (its disk), not with the proposal. */
       readonly unable?: true;
     }
   | { readonly type: 'forwarded'; readonly result: string }
@@ -151,12 +151,12 @@ export type Reply =
 export interface Hello {
   readonly type: 'hello';
   readonly cluster: string;
-  /** Version of the sender; empty from the first release, as are its abilities. */
+  /** The sender's version. The first release sends neither a version nor abilities. */
   readonly version: string;
   readonly abilities: readonly Ability[];
 }
 
-/** A request or a reply that only a later version knows. Never sent. */
+/** A request or reply from a newer version. Never sent. */
 export interface Unknown {
   readonly type: 'unknown';
 }
@@ -179,7 +179,7 @@ export function encodeFrame(frame: Frame): Uint8Array {
     from: writeIncarnation(frame.from),
     to: frame.to === undefined ? null : writeIncarnation(frame.to),
   };
-  // The shape of protobufjs' oneof type can't follow a computed key.
+  // The oneof type of protobufjs cannot be inferred from a computed key.
   const message = { ...envelope, [frame.body.type]: writeBody(frame.body) } as picket.Frame.$Properties;
   return picket.Frame.encode(message).finish();
 }
@@ -381,7 +381,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
     };
   }
   if (wire.fenced) return readFenced(wire.fenced);
-  throw new UnknownValue('frame without a body that is known');
+  throw new UnknownValue('frame with an unknown body');
 }
 
 function readFenced(wire: picket.Fenced.$Properties): Extract<Reply, { type: 'fenced' }> {

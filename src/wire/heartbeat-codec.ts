@@ -1,4 +1,4 @@
-/** Heartbeats to bytes and back. Decoding checks every range: what it returns can be trusted to be well-formed. */
+/** Encodes and decodes heartbeats. Decoding checks every range, so its result is always well-formed. */
 import { readAbilities, writeAbilities } from './abilities.ts';
 import {
   readEpoch,
@@ -15,9 +15,9 @@ import type { Carrier, Echo, Heartbeat, HeartbeatState } from './types.ts';
 const STATES: readonly HeartbeatState[] = ['joining', 'member', 'leaving', 'left', 'restarting'];
 const CARRIERS: readonly Carrier[] = ['unknown', 'up', 'down'];
 
-/** Most characters of `unstored`: a heartbeat has to fit into one packet. */
-const LONGEST_WORDS = 200;
-const LONGEST_VERSION = 20;
+/** The maximum length of `unstored`, because a heartbeat must fit in one packet. */
+const MAX_REASON_LENGTH = 200;
+const MAX_VERSION_LENGTH = 20;
 
 export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
   return picket.Heartbeat.encode({
@@ -45,16 +45,16 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     carriers: (heartbeat.carriers ?? []).map((carrier) => CARRIERS.indexOf(carrier)),
     mtus: [...(heartbeat.mtus ?? [])],
     ...(heartbeat.padding !== undefined && { padding: new Uint8Array(heartbeat.padding) }),
-    unstored: (heartbeat.unstored ?? '').slice(0, LONGEST_WORDS),
+    unstored: (heartbeat.unstored ?? '').slice(0, MAX_REASON_LENGTH),
     ...(heartbeat.toLeave === true && { toLeave: true }),
     ...(heartbeat.feedsBmc === true && { feedsBmc: true }),
-    ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, LONGEST_VERSION) }),
+    ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.abilities !== undefined && { abilities: writeAbilities(heartbeat.abilities) }),
     ...(heartbeat.wall !== undefined && { wallMs: Math.max(0, Math.round(heartbeat.wall)) }),
   }).finish();
 }
 
-/** Undefined for anything that is not a complete, sane heartbeat. Never throws. */
+/** Returns undefined for anything but a complete, valid heartbeat. Never throws. */
 export function decodeHeartbeat(bytes: Uint8Array): Heartbeat | undefined {
   return tryDecode(() => read(picket.Heartbeat.decode(bytes)));
 }
@@ -73,7 +73,7 @@ function read(wire: picket.Heartbeat): Heartbeat {
     configVersion: readNumber(wire.configVersion),
     echoes: wire.echoes.map(readEcho),
     pausedMs: wire.pausedMs,
-    // A node in an unknown state can't be asked to accept a view.
+    // A node in an unknown state cannot be asked to accept a view.
     ready: wire.ready && state !== 'unknown',
     ...(wire.failedSends > 0 && { failedSends: wire.failedSends }),
     ...(wire.keys.length > 0 && { keys: wire.keys }),
@@ -90,7 +90,7 @@ function read(wire: picket.Heartbeat): Heartbeat {
 }
 
 function readEcho(wire: picket.Echo.$Properties): Echo {
-  // Built without copies, as every heartbeat has one for each peer.
+  // This avoids copies because every heartbeat contains one echo per peer.
   const echo: { -readonly [Field in keyof Echo]: Echo[Field] } = {
     node: wire.node ?? 0,
     incarnation: readIncarnation(wire.incarnation),

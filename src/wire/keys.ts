@@ -10,7 +10,7 @@ export interface SharedKey {
 }
 
 export interface ClusterKeys {
-  /** Key that seals what this node sends. */
+  /** The key that encrypts outgoing datagrams. */
   readonly sending: DerivedKey;
   /** Every key that is accepted, the sending one included. */
   readonly accepted: readonly DerivedKey[];
@@ -24,11 +24,11 @@ export interface DerivedKey {
   readonly id: number;
   /** 32 bytes for AES-256-GCM. */
   readonly datagram: Uint8Array;
-  /** 32 bits by which nodes find out whether they hold the same key; tells nothing about it. */
+  /** A 32-bit value that lets nodes compare keys without revealing them. */
   readonly fingerprint: number;
 }
 
-/** The first key seals and opens sessions; all are accepted, on datagrams and sessions. HKDF-SHA256, RFC 5869. */
+/** Derives keys with HKDF-SHA256 (RFC 5869). The first is used to send and connect, and all are accepted. */
 export function deriveKeys(cluster: string, keys: readonly SharedKey[]): ClusterKeys {
   const accepted = keys.map(({ id, secret }) => ({
     id,

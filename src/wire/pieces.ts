@@ -1,10 +1,10 @@
 /**
- * Splits the frames of sessions over a path that loses long packets. TCP would send a long frame in segments as long as
- * the interface lets out, and again and again, until the peer counts as dead. A frame therefore goes in pieces, each
- * sent when the one before has been answered, so that the kernel has nothing to join to a longer segment.
+ * Fragments session frames on a path that drops large packets. TCP would send a large frame in MTU-sized segments and
+ * retransmit them until the peer is declared dead. Each piece is therefore sent only after the previous one has been
+ * acknowledged, so that the kernel cannot coalesce them.
  *
- * A piece is a frame that begins with 0, which no protobuf message does, and a kind. Only peers that say how long their
- * packets may be (Heartbeat.mtus) know of it.
+ * A piece is a frame that starts with 0, which no protobuf message does, followed by its kind. Only peers that report
+ * their MTUs (Heartbeat.mtus) support pieces.
  */
 import { type Connection, FRAME_LIMIT } from '#src/host/ports.ts';
 
@@ -13,7 +13,7 @@ const MORE = 1;
 const LAST = 2;
 const ANSWER = 3;
 
-/** Wraps a connection. `longest`: most bytes of a piece, asked at each frame; undefined: frames go whole. */
+/** Wraps a connection. `longest` returns the maximum piece size for each frame, or undefined to send it whole. */
 export function inPieces(connection: Connection, longest: () => number | undefined): Connection {
   const waiting: Uint8Array[] = [];
   let unanswered = false;
@@ -40,10 +40,10 @@ export function inPieces(connection: Connection, longest: () => number | undefin
   return {
     remote: connection.remote,
     send(frame) {
-      const most = longest();
-      // Pieces that wait already have to arrive first.
-      if (most === undefined && !unanswered) return connection.send(frame);
-      const size = most ?? frame.length;
+      const limit = longest();
+      // Queued pieces must arrive first.
+      if (limit === undefined && !unanswered) return connection.send(frame);
+      const size = limit ?? frame.length;
       for (let at = 0; at === 0 || at < frame.length; at += size) {
         const kind = at + size >= frame.length ? LAST : MORE;
         waiting.push(Buffer.concat([Buffer.of(MARK, kind), frame.subarray(at, at + size)]));

@@ -1,5 +1,5 @@
 /**
- * Seals datagrams: AES-256-GCM, so that nobody without the key can read, forge or change one.
+ * Encrypts and authenticates datagrams with AES-256-GCM, so that they cannot be read, forged or altered without the key.
  *
  *     0  'P' 'K'   1 byte each
  *     2  1         format
@@ -7,7 +7,7 @@
  *     4  nonce     12 bytes: 6 random ones per start of the daemon, then a 6-byte counter
  *    16  ciphertext, then the 16-byte tag; the first 16 bytes are authenticated too
  *
- * A replayed datagram opens: telling old from new is the failure detector's work.
+ * A replayed datagram decrypts successfully. The failure detector is responsible for detecting replays.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Random } from '#src/host/ports.ts';
@@ -18,10 +18,10 @@ const TAG_BYTES = 16;
 const FORMAT = 1;
 /** Bytes that sealing adds. */
 export const SEAL_BYTES = HEADER_BYTES + TAG_BYTES;
-/** A longer datagram is not ours: 16 nodes fit in 1,200 bytes, and a padded heartbeat in a jumbo frame. */
-const LONGEST_BYTES = 9_000;
+/** The size limit. A heartbeat for 16 nodes fits in 1,200 bytes, and a padded one fits in a jumbo frame. */
+const MAX_BYTES = 9_000;
 
-/** Key objects, made once per key: handed in as bytes at each call, a key costs several times what the sealing does. */
+/** Caches key objects, because passing raw key bytes on each call costs several times as much as the encryption. */
 const secrets = new WeakMap<Uint8Array, KeyObject>();
 
 function secretOf({ datagram }: DerivedKey): KeyObject {
@@ -34,25 +34,25 @@ function secretOf({ datagram }: DerivedKey): KeyObject {
 
 export interface Sealer {
   seal(plain: Uint8Array): Uint8Array;
-  /** Undefined for anything that was not sealed with one of the cluster's keys. */
+  /** Returns undefined unless the packet is authenticated by one of the cluster's keys. */
   open(packet: Uint8Array): Uint8Array | undefined;
-  /** Key that seals a packet, as its header says; authentic only if the packet opens. */
+  /** The key named in the packet's header. It can be trusted only if `open` succeeds. */
   sealedWith(packet: Uint8Array): DerivedKey | undefined;
-  /** Uses these keys from now on; the counter in the nonces goes on. */
+  /** Switches to these keys without resetting the nonce counter. */
   useKeys(keys: ClusterKeys): void;
 }
 
-/** Whether a packet looks like a Picket datagram in a format that only a later version knows. Anybody can make one. */
+/** Whether a packet looks like a Picket datagram in a newer format. This check is not authenticated. */
 export function isOfLaterFormat(packet: Uint8Array): boolean {
   return packet[0] === 0x50 && packet[1] === 0x4b && (packet[2] ?? 0) > FORMAT;
 }
 
-/** Id of the key that sealed a packet, as its header says; undefined for what is no datagram of Picket's. */
+/** The key ID in the packet's header, or undefined if it is not a Picket datagram. */
 export function keyIdOf(packet: Uint8Array): number | undefined {
   return packet[0] === 0x50 && packet[1] === 0x4b && packet[2] === FORMAT ? packet[3] : undefined;
 }
 
-/** Creates a sealer, for one start of the daemon: the random part of its nonces must be new then. */
+/** Creates a sealer for one run of the daemon. Each run needs a new random nonce prefix. */
 export function createSealer(first: ClusterKeys, random: Random): Sealer {
   const prefix = random.bytes(6);
   let keys = first;
@@ -74,7 +74,7 @@ export function createSealer(first: ClusterKeys, random: Random): Sealer {
       return Buffer.concat([header, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
     },
     open(packet) {
-      if (packet.length < HEADER_BYTES + TAG_BYTES || packet.length > LONGEST_BYTES) return undefined;
+      if (packet.length < HEADER_BYTES + TAG_BYTES || packet.length > MAX_BYTES) return undefined;
       if (packet[0] !== 0x50 || packet[1] !== 0x4b || packet[2] !== FORMAT) return undefined;
       const key = sealedWith(packet);
       if (key === undefined) return undefined;
@@ -88,7 +88,7 @@ export function createSealer(first: ClusterKeys, random: Random): Sealer {
         const body = packet.subarray(HEADER_BYTES, packet.length - TAG_BYTES);
         return Buffer.concat([decipher.update(body), decipher.final()]);
       } catch {
-        return undefined; // final() throws exactly when the tag does not fit
+        return undefined; // final() throws only if the tag does not match.
       }
     },
     sealedWith,

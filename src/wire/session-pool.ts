@@ -1,8 +1,8 @@
 /**
- * One session per peer: requests with ids and deadlines, answered at most once, in both directions.
+ * Maintains one session per peer. Either side can send requests, which have IDs and deadlines and at most one reply.
  *
- * The node with the lower id dials, over the links in the order in which `routes` gives them; the other accepts. A
- * request names the incarnation it is meant for, and any other refuses it. A new session replaces the old one.
+ * The node with the lower ID connects, trying the links in the order given by `routes`. A request is addressed to one
+ * incarnation, and any other incarnation refuses it. A new session replaces the old one.
  */
 import {
   type Address,
@@ -25,15 +25,15 @@ import { VERSION } from './version.ts';
 export interface SessionPoolDeps {
   readonly self: Member;
   readonly cluster: string;
-  /** The cluster's keys now: the first one opens sessions, the next where that is not known yet; all are accepted. */
+  /** The current cluster keys. Outgoing connections try them in order, and incoming connections may use any. */
   readonly psks: () => readonly Psk[];
   readonly listenOn: readonly Address[];
   readonly peers: readonly NodeId[];
-  /** Where a peer can be dialled now, best first; empty while no link to it is up. */
+  /** The routes to a peer, best first. Empty while no link to it is up. */
   readonly routes: (peer: NodeId) => readonly { readonly from: string; readonly to: Address }[];
-  /** Most bytes to send in one go to a peer, over the link of that remote address; undefined: any number. */
+  /** The maximum bytes per write on the link with that remote address, or undefined for no limit. */
   readonly longest?: (peer: NodeId, remote: Address) => number | undefined;
-  /** Answers a request of a peer. Must not reject. */
+  /** Handles a request from a peer. Must not reject. */
   readonly handle: (from: Member, request: Request) => Promise<Reply>;
   /** A session opened or closed. */
   readonly changed: (peer: NodeId) => void;
@@ -45,23 +45,23 @@ export interface SessionPoolDeps {
 export interface SessionPool {
   /** Rejects with HostError; see Binding. */
   listen(): Promise<void>;
-  /** Links on which no peer can dial this node yet, and why. */
+  /** The links on which this node is not listening yet, with the reason for each. */
   readonly unbound: ReadonlyMap<number, string>;
-  /** Dials that peer if this node is the one that dials, it has a route, and no session is open. */
+  /** Connects to the peer if this node has the lower ID, a route exists, and no session is open. */
   connect(peer: NodeId): void;
   /** The incarnation at the other end of the open session. */
   openTo(peer: NodeId): Incarnation | undefined;
-  /** The other end's address of the open session. */
+  /** The remote address of the open session. */
   remoteOf(peer: NodeId): Address | undefined;
-  /** Why there is no session, as far as this node knows. */
+  /** The last known reason why there is no session. */
   problem(peer: NodeId): string;
-  /** Whether a request to that peer is not answered yet. */
+  /** Whether a request to the peer is pending. */
   asks(peer: NodeId): boolean;
-  /** Sends a request. Rejects with Error: no session with that incarnation, closed meanwhile, or no answer in time. */
+  /** Sends a request. Rejects with Error if that incarnation has no session, or on disconnect or timeout. */
   request(to: Member, body: Request, timeout: Millis): Promise<Reply>;
-  /** Ends the session with a peer, e.g. because it is dead. */
+  /** Closes the session with a peer, for example because the peer is dead. */
   drop(peer: NodeId, reason: string): void;
-  /** The peer has this incarnation now. A session with another is over: a host that crashed could not end it. */
+  /** Closes any session with a previous incarnation, which a crashed host could not have closed. */
   renewed(peer: NodeId, now: Incarnation | undefined): void;
   close(): void;
 }
@@ -78,7 +78,7 @@ const REDIAL_MS = 250;
 
 export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   const open = new Map<NodeId, Session>();
-  const dialling = new Set<NodeId>();
+  const dialing = new Set<NodeId>();
   const redials = new Map<NodeId, Cancel>();
   const problems = new Map<NodeId, string>();
   let closed = false;
@@ -88,15 +88,15 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
     connection.send(encodeFrame({ ...frame, sender: deps.self.id, from: deps.self.incarnation }));
   }
 
-  /** Both sides say hello first; the session opens when the other's hello is here. */
+  /** Both sides send a hello first. The session opens when the peer's hello arrives. */
   function greet(raw: Connection, expected: NodeId | undefined): void {
     const connection = inPieces(raw, () =>
       session === undefined ? undefined : deps.longest?.(session.peer, raw.remote),
     );
     let session: { readonly peer: NodeId; readonly state: Session } | undefined;
-    const late = deps.clock.after(HELLO_TIMEOUT_MS, () => connection.close());
+    const cancelTimeout = deps.clock.after(HELLO_TIMEOUT_MS, () => connection.close());
     connection.onClose((reason) => {
-      late();
+      cancelTimeout();
       if (session !== undefined) ended(session.peer, session.state, reason);
       else if (expected !== undefined) redialLater(expected);
     });
@@ -107,7 +107,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
         connection.close();
         return;
       }
-      late();
+      cancelTimeout();
       const state = { connection, remote: frame.from, pending: new Map() };
       session = { peer: frame.sender, state };
       opened(frame.sender, state);
@@ -120,8 +120,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   function isWelcome(frame: Frame, expected: NodeId | undefined): boolean {
     const known = deps.peers.includes(frame.sender) && (expected === undefined || expected === frame.sender);
     const welcome = known && frame.body.type === 'hello' && frame.body.cluster === deps.cluster;
-    if (!welcome)
-      deps.log.warn({ sender: frame.sender }, 'a session with a node that is not expected was refused');
+    if (!welcome) deps.log.warn({ sender: frame.sender }, 'refused a session from an unexpected node');
     return welcome;
   }
 
@@ -136,7 +135,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
 
   function ended(peer: NodeId, session: Session, reason: string): void {
     for (const settle of session.pending.values())
-      settle(new Error(`the session with node ${peer} ended: ${reason}`));
+      settle(new Error(`the session with node ${peer} was closed: ${reason}`));
     session.pending.clear();
     if (open.get(peer) !== session) return;
     open.delete(peer);
@@ -153,7 +152,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       session.pending.delete(frame.id);
       settle?.(
         frame.body.type === 'unknown'
-          ? new Error(`node ${peer} answered in words of a later version of Picket`)
+          ? new Error(`node ${peer} sent a reply that requires a newer version of Picket`)
           : (frame.body as Reply),
       );
       return;
@@ -161,7 +160,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
     const answer = (body: Reply): void => send(connection, { id: frame.id, reply: true, to: remote, body });
     const { boot, count } = deps.self.incarnation;
     if (frame.to?.boot !== boot || frame.to.count !== count || frame.sender !== peer) {
-      answer({ type: 'refused', reason: 'meant for another incarnation', promised: 0 });
+      answer({ type: 'refused', reason: 'the request is addressed to another incarnation', promised: 0 });
       return;
     }
     if (frame.body.type === 'hello') {
@@ -169,16 +168,13 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       return;
     }
     if (frame.body.type === 'unknown') {
-      const reason = `Picket ${VERSION}, which runs on node ${deps.self.id}, does not know this request`;
+      const reason = `Picket ${VERSION} on node ${deps.self.id} does not support this request`;
       answer({ type: 'refused', reason, promised: 0 });
       return;
     }
-    // Incarnations are fixed for the life of a session, so the sender is who said hello.
+    // Incarnations are fixed for the life of a session, so the hello identifies the sender.
     deps.handle({ id: peer, incarnation: remote }, frame.body as Request).then(answer, (error: unknown) => {
-      deps.log.error(
-        { peer, request: frame.body.type, error: String(error) },
-        'a request could not be handled',
-      );
+      deps.log.error({ peer, request: frame.body.type, error: String(error) }, 'failed to handle a request');
       connection.close();
     });
   }
@@ -197,11 +193,11 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   }
 
   async function dial(peer: NodeId): Promise<void> {
-    dialling.add(peer);
+    dialing.add(peer);
     for (const { from, to } of deps.routes(peer)) {
       try {
         const connection = await dialWithAnyKey(from, to);
-        dialling.delete(peer);
+        dialing.delete(peer);
         if (closed) connection.close();
         else greet(connection, peer);
         return;
@@ -210,7 +206,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
         if (error instanceof Error) problems.set(peer, error.message);
       }
     }
-    dialling.delete(peer);
+    dialing.delete(peer);
     redialLater(peer);
   }
 
@@ -224,7 +220,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   }
 
   function connect(peer: NodeId): void {
-    if (closed || deps.self.id > peer || open.has(peer) || dialling.has(peer)) return;
+    if (closed || deps.self.id > peer || open.has(peer) || dialing.has(peer)) return;
     if (deps.routes(peer).length === 0) return;
     redials.get(peer)?.();
     redials.delete(peer);
@@ -257,7 +253,8 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
     remoteOf: (peer) => open.get(peer)?.connection.remote,
     asks: (peer) => (open.get(peer)?.pending.size ?? 0) > 0,
     problem: (peer) =>
-      problems.get(peer) ?? (deps.self.id > peer ? 'it opens none to this node (TCP)' : 'not opened yet'),
+      problems.get(peer) ??
+      (deps.self.id > peer ? 'the peer has not opened a TCP connection to this node' : 'not connected yet'),
     request(to, body, timeout) {
       const session = open.get(to.id);
       const { boot, count } = to.incarnation;
@@ -266,12 +263,12 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       }
       const { promise, resolve, reject } = Promise.withResolvers<Reply>();
       const id = nextId++;
-      const late = deps.clock.after(timeout, () => {
+      const cancelTimeout = deps.clock.after(timeout, () => {
         session.pending.delete(id);
-        reject(new Error(`node ${to.id} did not answer ${body.type} within ${timeout} ms`));
+        reject(new Error(`node ${to.id} did not respond to the ${body.type} request within ${timeout} ms`));
       });
       session.pending.set(id, (answer) => {
-        late();
+        cancelTimeout();
         if (answer instanceof Error) reject(answer);
         else resolve(answer);
       });
@@ -290,7 +287,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       binding.stop();
       for (const [peer, session] of open) {
         session.connection.close();
-        ended(peer, session, 'this node stops');
+        ended(peer, session, 'this node is shutting down');
       }
     },
   };

@@ -1,8 +1,8 @@
 /**
- * Format of the files that a node must not lose: a first line with name, format and checksum, then one line of JSON,
- * which begins with the version of Picket that wrote it.
+ * The format of durable state files: a header line with the name, format and checksum, followed by one line of JSON
+ * that starts with the Picket version that wrote it.
  *
- * A file of a later format is not damaged: to go on without it would be to forget what it says.
+ * A file in a newer format is not treated as damaged, because continuing without it would lose its contents.
  */
 import { checksum } from './checksum.ts';
 import { VERSION } from './version.ts';
@@ -12,14 +12,14 @@ export type Stored =
   | { readonly kind: 'later'; readonly later: Later }
   | { readonly kind: 'damaged' };
 
-/** Header of a file of a later format. */
+/** The header of a file in a newer format. */
 export interface Later {
   readonly format: number;
-  /** The version of Picket that wrote it, if it says so. */
+  /** The Picket version that wrote the file, if recorded. */
   readonly writer: string | undefined;
 }
 
-/** `body`: an object as JSON. */
+/** `body` is a JSON object. */
 export function writeStored(name: string, format: number, body: string): Uint8Array {
   const rest = body === '{}' ? '}' : `,${body.slice(1)}`;
   const signed = `{"picket":${JSON.stringify(VERSION)}${rest}`;
@@ -33,35 +33,36 @@ export function readStored(name: string, format: number, bytes: Uint8Array): Sto
   const first = text.slice(0, Math.max(end, 0));
   const body = text.slice(end + 1, -1);
   if (first === `${name} ${format} ${checksum(body)}`) {
-    // The checksum proves that this is what `writeStored` wrote.
+    // The checksum proves that `writeStored` wrote this content.
     const { picket: _writer, ...value } = JSON.parse(body) as { readonly picket?: string };
     return { kind: 'whole', value };
   }
-  const its = first.startsWith(`${name} `) ? /^(\d{1,6})(?: |$)/.exec(first.slice(name.length + 1)) : null;
-  if (Number(its?.[1] ?? 0) <= format) return { kind: 'damaged' };
+  const match = first.startsWith(`${name} `) ? /^(\d{1,6})(?: |$)/.exec(first.slice(name.length + 1)) : null;
+  if (Number(match?.[1] ?? 0) <= format) return { kind: 'damaged' };
   const writer = writerOf(text);
-  // This version writes no later format: a bit of its number has changed. Of one that nobody says he wrote, only the checksum tells.
+  // This version never writes a newer format, so the number must be corrupt. If the writer is unknown, only the
+  // checksum can distinguish a newer file from a corrupt one.
   if (writer === VERSION || (writer === undefined && !first.endsWith(` ${checksum(body)}`)))
     return { kind: 'damaged' };
-  return { kind: 'later', later: { format: Number(its?.[1]), writer } };
+  return { kind: 'later', later: { format: Number(match?.[1]), writer } };
 }
 
-/** Version of Picket that wrote a file. The first lines are enough, whatever the rest looks like. */
+/** Extracts the writer's version from the start of a file, regardless of the format of the rest. */
 function writerOf(text: string): string | undefined {
   return /"picket":"(\d+\.\d+\.\d+[\w.+-]{0,40})"/.exec(text.slice(0, 4_096))?.[1];
 }
 
-/** A file of a later format stands where this version has to begin. `lines` are for an administrator. */
+/** A file required for startup has a newer format. `lines` is the message for the administrator. */
 export class LaterFormatError extends Error {
   override readonly name = 'LaterFormatError';
   readonly lines: readonly string[];
 
-  /** `known`: the format that this version reads. `otherwise`: the way out without another version. */
+  /** `known` is the format that this version reads. `otherwise` is the remedy that needs no other version. */
   constructor(path: string, known: number, { format, writer }: Later, otherwise: string) {
-    const by = writer === undefined ? 'a later version of Picket' : `Picket ${writer}`;
+    const by = writer === undefined ? 'a newer version of Picket' : `Picket ${writer}`;
     const needed = writer === undefined ? 'that version' : `Picket ${writer} or later`;
-    const what = `${path} has format ${format}, written by ${by}; this is Picket ${VERSION}, which reads format ${known}`;
-    super(what);
-    this.lines = [what, `install ${needed} on this host again; ${otherwise}`];
+    const message = `${path} was written in format ${format} by ${by}, but Picket ${VERSION} reads only format ${known}`;
+    super(message);
+    this.lines = [message, `reinstall ${needed} on this host; ${otherwise}`];
   }
 }

@@ -1,4 +1,4 @@
-/** The types that travel: incarnations, epochs, views, ledger records, heartbeats. Data only. */
+/** Data types exchanged between nodes: incarnations, epochs, views, ledger records and heartbeats. */
 
 export type NodeId = number;
 
@@ -24,11 +24,11 @@ export interface Epoch {
 
 export interface View {
   readonly epoch: Epoch;
-  /** Members in the order of their ids. */
+  /** Sorted by ID. */
   readonly members: readonly Member[];
 }
 
-/** Which change made a record: the view's epoch and the version inside it. */
+/** Identifies the change that wrote a record by the view's epoch and the version within that view. */
 export interface Stamp {
   readonly epoch: Epoch;
   readonly version: number;
@@ -44,21 +44,21 @@ export interface LedgerRecord {
 
 export type Ledger = ReadonlyMap<string, LedgerRecord>;
 
-/** `held`: the node's daemon restarts. The node may run all it ran, but is not fenced before `restart_hold` is over. */
+/** `held` means that the daemon is restarting. Its services may be running, and `restart_hold` defers fencing. */
 export type NodeStanding = 'never' | 'member' | 'left' | 'lost' | 'held' | 'fenced';
 
 /** Value of the record `node:ID`. */
 export interface NodeRecord {
   readonly standing: NodeStanding;
-  /** The incarnation this speaks of; undefined while the node was never seen. */
+  /** The incarnation that this record describes, or undefined if the node has never been seen. */
   readonly incarnation: Incarnation | undefined;
-  /** Begin of this standing, wall-clock ms. */
+  /** When this standing began, in wall-clock ms. */
   readonly since: number;
-  /** In words: how it came to this standing ("fenced by node2 with ipmi/ipmi_n01", "confirmed down by root"). */
+  /** A readable reason for this standing, such as "confirmed down by root". */
   readonly why: string;
-  /** Fenced without reading its power: its watchdog has reset the node by now, or it had given up everything before. */
+  /** Fenced without a power reading, because its watchdog must have reset it or it had already stopped everything. */
   readonly byTime?: true;
-  /** Of a member that had been lost: how it counted when it came back, and the view that had decided so. */
+  /** For a member that was lost, its standing when it returned and the view that recorded that standing. */
   readonly before?: {
     readonly standing: 'lost' | 'fenced';
     /** Wall-clock ms. */
@@ -72,8 +72,8 @@ export interface NodeRecord {
 export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restarting';
 
 /**
- * Ability that not every version has. `refuses-unknown`: requests that it does not know cost no session.
- * `short-first-turn`: see fencing/race.ts. `controls-guests`: pauses and resumes guests on request.
+ * An optional capability. `refuses-unknown`: unknown requests are refused without closing the session.
+ * `short-first-turn`: see fencing/race.ts. `controls-guests`: guests can be paused and resumed on request.
  */
 export type Ability = 'refuses-unknown' | 'short-first-turn' | 'controls-guests';
 
@@ -83,55 +83,55 @@ export type Carrier = 'unknown' | 'up' | 'down';
 export interface Heartbeat {
   readonly sender: NodeId;
   readonly incarnation: Incarnation;
-  /** Grows with every heartbeat of the incarnation; the same on all links. */
+  /** Increases with every heartbeat of the incarnation, and is the same on all links. */
   readonly sequence: number;
   /** Position of the link in the configuration. */
   readonly link: number;
-  /** `unknown`: a state that only a later version knows. */
+  /** `unknown` is a state defined by a newer version. */
   readonly state: HeartbeatState | 'unknown';
-  /** The sender knows what runs on it, so it can be asked to accept a view. */
+  /** The sender has probed its services, so it can accept a view. */
   readonly ready: boolean;
   readonly view: Epoch | undefined;
   readonly highestEpoch: number;
   readonly configVersion: number;
   readonly echoes: readonly Echo[];
-  /** Longest time that the sender stood still since its last heartbeat, ms. */
+  /** The sender's longest stall since its last heartbeat, in ms. */
   readonly pausedMs: number;
-  /** Datagrams that the sender's own kernel refused to send since its last heartbeat. Absent from an older version. */
+  /** Datagrams that the sender's kernel refused to send since its last heartbeat. Absent in older versions. */
   readonly failedSends?: number;
-  /** Carriers of the sender's links, in the order of the configuration. Absent from an older version. */
+  /** The carrier states of the sender's links, in configuration order. Absent in older versions. */
   readonly carriers?: readonly Carrier[];
-  /** Fingerprints of the keys that the sender accepts. Absent from an older version. */
+  /** The fingerprints of the keys that the sender accepts. Absent in older versions. */
   readonly keys?: readonly number[];
-  /** MTUs of the sender's interfaces, in the order of the links; 0: not known. Absent from an older version. */
+  /** The MTUs of the sender's interfaces in link order, with 0 for unknown. Absent in older versions. */
   readonly mtus?: readonly number[];
-  /** Number of padding bytes, to find out whether long datagrams arrive. */
+  /** The number of padding bytes, used to test whether large datagrams arrive. */
   readonly padding?: number;
-  /** Why the sender can't store its ledger now, in words. */
+  /** The error message if the sender cannot write its ledger. */
   readonly unstored?: string | undefined;
-  /** Whether the sender is a member that is to leave, and can't yet. Absent from an older version. */
+  /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
   readonly toLeave?: boolean;
-  /** Whether the sender feeds the watchdog of its BMC. Absent from an older version. */
+  /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */
   readonly feedsBmc?: boolean;
-  /** The sender's version of Picket. Absent from the first release, as are its abilities. */
+  /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];
-  /** The sender's wall clock, ms since 1970. Absent from an older version. */
+  /** The sender's wall clock, in ms since 1970. Absent in older versions. */
   readonly wall?: number;
 }
 
-/** "I heard this sequence of that incarnation of you on this link." */
+/** Acknowledges the last heartbeat received on this link from one incarnation of a node. */
 export interface Echo {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sequence: number;
-  /** Whether this link is up in both directions in the sender's eyes. Absent from an older version. */
+  /** Whether the sender considers this link up in both directions. Absent in older versions. */
   readonly up?: boolean;
-  /** How long the sender had kept that sequence when it sent this, microseconds. Absent from an older version. */
+  /** Microseconds between receiving the heartbeat and sending this echo. Absent in older versions. */
   readonly keptUs?: number;
-  /** The last sequence heard in a padded heartbeat. */
+  /** The sequence number of the last padded heartbeat received. */
   readonly padded?: number;
-  /** Links on which the sender hears that node, as bits. Absent from an older version. */
+  /** A bit mask of the links on which the sender receives that node's heartbeats. Absent in older versions. */
   readonly heardOn?: number;
 }
 

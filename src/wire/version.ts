@@ -1,2 +1,2 @@
-/** The release, for `--version`, clustat and the API. Equal to package.json's (a test compares). */
+/** The version for `--version`, clustat and the API. A test verifies that it matches package.json. */
 export const VERSION = '0.1.0';

@@ -1,4 +1,4 @@
-/** Encodes and decodes datagrams between nodes and witness. Decoding never throws: what is not sane is undefined. */
+/** Encodes and decodes witness datagrams. Decoding never throws, and returns undefined for invalid input. */
 import {
   readEpoch,
   readIncarnation,
@@ -13,7 +13,7 @@ import type { WitnessAnswer, WitnessRequest } from './witness-types.ts';
 
 const NAME_BYTES = 16;
 /** More nodes than a cluster has. */
-const MOST_MEMBERS = 255;
+const MAX_MEMBERS = 255;
 
 export function encodeWitnessRequest({
   node,
@@ -68,7 +68,7 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
   return tryDecode(() => {
     const wire = picket.WitnessAnswer.decode(bytes);
     const witness = readName(wire.witness);
-    if (witness === '') throw new WireError('the witness does not say its name');
+    if (witness === '') throw new WireError('reply without a witness name');
     return {
       node: wire.node,
       incarnation: readIncarnation(wire.incarnation),
@@ -82,11 +82,11 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
 }
 
 function readIds(ids: readonly number[]): readonly number[] {
-  if (ids.length > MOST_MEMBERS || ids.some((id) => id < 1)) throw new WireError('no list of members');
+  if (ids.length > MAX_MEMBERS || ids.some((id) => id < 1)) throw new WireError('invalid member list');
   return ids;
 }
 
 function readName(bytes: Uint8Array): string {
-  if (bytes.length !== 0 && bytes.length !== NAME_BYTES) throw new WireError('no name of a witness');
+  if (bytes.length !== 0 && bytes.length !== NAME_BYTES) throw new WireError('invalid witness name');
   return Buffer.from(bytes).toString('hex');
 }

@@ -2,26 +2,26 @@
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Incarnation, NodeId } from './types.ts';
 
-/** `sequence` grows with every request of an incarnation, so (node, incarnation, sequence) names one request. */
+/** `sequence` increases with every request, so (node, incarnation, sequence) identifies a request. */
 export interface WitnessRequest {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sequence: number;
-  /** Present name of the witness, 32 hex digits; '' while that is not known. */
+  /** The witness's current name as 32 hex digits, or empty if unknown. */
   readonly witness: string;
   readonly vote: VoteWish | undefined;
 }
 
-/** The view, or proposed view, that the vote is asked for. */
+/** The view or proposed view for which the vote is requested. */
 export interface VoteWish {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
-  /** How long the vote stays with that view although none of its members is heard. */
+  /** How long the view keeps the vote without contact from any of its members. */
   readonly lease: Millis;
 }
 
 export interface WitnessAnswer {
-  /** Sender of the request that is answered; its incarnation and sequence follow. */
+  /** The node, incarnation and sequence are copied from the request. */
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sequence: number;

@@ -1,17 +1,18 @@
 /**
- * Decides which view gets the witness's vote. Pure.
+ * Decides which view gets the witness's vote.
  *
- * The vote belongs to one view. A later view gets it only if its proposer, or the node that asks, is a member of the
- * view that has it, or if no such member was heard for the lease. That the later view names such members is not enough:
- * they may not hear its proposer, and be fencing it. A node counts its grant for half a lease at most, so the vote
- * never counts on two sides at once. No safety depends on that: lost nodes are fenced all the same.
+ * One view holds the vote. A newer view gets it only if its proposer or the requesting node is a member of the holding
+ * view, or if the lease has expired without contact from any such member. Merely listing those members in the new view
+ * is not enough, because they may be disconnected from its proposer and fencing it. A node uses its grant for at most
+ * half a lease, so two partitions never count the vote simultaneously. Safety does not depend on this, because lost
+ * nodes are fenced regardless.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/wire/types.ts';
 import type { VoteWish } from '#src/wire/witness-types.ts';
 
-/** The vote as it must survive a restart of the witness. */
+/** The part of the vote that must survive a restart of the witness. */
 export interface StoredVote {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
@@ -19,13 +20,13 @@ export interface StoredVote {
 }
 
 export interface Holder extends StoredVote {
-  /** Time at which a member of the view was last heard; monotonic. */
+  /** The monotonic time of the last request from a member of the view. */
   readonly heard: Millis;
 }
 
 export interface Judgement {
   readonly granted: boolean;
-  /** Reason of a refusal; empty when granted. */
+  /** The reason for a refusal, or empty if granted. */
   readonly why: string;
   /** The view that has the vote from now on. */
   readonly holder: Holder | undefined;
@@ -34,7 +35,7 @@ export interface Judgement {
 const SHORTEST_LEASE: Millis = 200;
 const LONGEST_LEASE: Millis = 2 * 3_600_000;
 
-/** Judges a request; `now` is monotonic. If more than `heard` differs, the holder must be stored before the answer. */
+/** Decides a request at monotonic time `now`. If more than `heard` changes, store the holder before replying. */
 export function judgeVote(
   holder: Holder | undefined,
   node: NodeId,
@@ -43,7 +44,7 @@ export function judgeVote(
 ): Judgement {
   const refuse = (why: string): Judgement => ({ granted: false, why, holder });
   if (!members.includes(node) || !members.includes(epoch.proposer))
-    return refuse('who asks must be a member of the view it asks for');
+    return refuse('the requesting node must be a member of the requested view');
   const next: Holder = {
     epoch,
     members,
@@ -53,19 +54,19 @@ export function judgeVote(
   const grant: Judgement = { granted: true, why: '', holder: next };
   if (holder === undefined) return grant;
   const order = compareEpochs(epoch, holder.epoch);
-  // One epoch can't have two lists of members: if it seems so, the first one counts.
+  // An epoch cannot have two member lists. If they conflict, the first one wins.
   if (order === 0) {
     return holder.members.includes(node)
       ? { ...grant, holder: { ...holder, heard: now } }
       : refuse('the vote was given to other members of that view');
   }
-  if (order < 0) return refuse('a later view has the vote');
+  if (order < 0) return refuse('a newer view holds the vote');
   if (holder.members.includes(epoch.proposer) || holder.members.includes(node)) return grant;
   if (now - holder.heard > holder.lease) return grant;
-  return refuse('the other side has the vote, and is heard');
+  return refuse('another partition holds the vote and is still alive');
 }
 
-/** Whether two votes are stored alike, so that a change from one to the other needs no write. */
+/** Whether two votes have the same stored form, so that no write is needed. */
 export function sameVote(a: StoredVote | undefined, b: StoredVote | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return compareEpochs(a.epoch, b.epoch) === 0 && a.lease === b.lease && `${a.members}` === `${b.members}`;

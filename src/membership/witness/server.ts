@@ -1,8 +1,8 @@
 /**
- * The server of the witness: opens requests, judges them, stores which view has the vote, and seals the answers.
+ * The witness server, which authenticates and decides requests, stores the vote and sends encrypted replies.
  *
- * A replayed request changes nothing: a request counts only under the name that the witness gave itself at its start,
- * and with a higher sequence than any before of that incarnation.
+ * Replays have no effect. A request is valid only if it contains the random name that the witness chose at startup and
+ * a higher sequence number than any earlier request from that incarnation.
  */
 import { type Host, HostError } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -14,21 +14,21 @@ import { type Holder, judgeVote, type StoredVote, sameVote } from './rule.ts';
 
 export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
   readonly keys: ClusterKeys;
-  /** The vote that was stored before this start: its members count as just heard. */
+  /** The vote stored before this start. Its lease restarts now. */
   readonly initial: StoredVote | undefined;
   /** Stores the vote; resolves when it is on the disk, rejects with HostError. */
   readonly store: (vote: StoredVote) => Promise<void>;
 }
 
 export interface WitnessServer {
-  /** The sealed answer; undefined for what deserves none. Requests are answered one after the other. Never rejects. */
+  /** Returns the encrypted reply, or undefined for an invalid request. Requests are serialized. Never rejects. */
   answer(packet: Uint8Array): Promise<Uint8Array | undefined>;
   readonly holder: StoredVote | undefined;
 }
 
 const NAME_BYTES = 16;
-/** Most incarnations remembered; then the witness takes a new name, and everything recorded before is worthless. */
-const MOST_INCARNATIONS = 1_000;
+/** Beyond this many incarnations, the witness picks a new name, which invalidates all earlier requests. */
+const MAX_INCARNATIONS = 1_000;
 
 export function createWitnessServer({ clock, random, log, ...deps }: WitnessServerDeps): WitnessServer {
   const requests = createSealer(witnessKeys(deps.keys, 'request'), random);
@@ -45,7 +45,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   function isReplayed({ node, incarnation, sequence }: WitnessRequest): boolean {
     const key = `${node}/${incarnation.boot}/${incarnation.count}`;
     if (sequence <= (sequences.get(key) ?? -1)) return true;
-    if (!sequences.has(key) && sequences.size >= MOST_INCARNATIONS) {
+    if (!sequences.has(key) && sequences.size >= MAX_INCARNATIONS) {
       sequences.clear();
       name = newName();
       return true;
@@ -55,7 +55,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   }
 
   async function judge({ node, vote }: WitnessRequest): Promise<{ granted: boolean; why: string }> {
-    if (vote === undefined) return { granted: false, why: 'not asked for' };
+    if (vote === undefined) return { granted: false, why: 'no vote was requested' };
     const before = holder;
     const { granted, why, holder: after } = judgeVote(before, node, vote, clock.now());
     if (!granted || after === undefined) return { granted, why };
@@ -65,11 +65,11 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
         await deps.store({ epoch, members, lease });
       } catch (error) {
         if (!(error instanceof HostError)) throw error;
-        log.error({ error: error.message }, 'the vote could not be stored, so it is not given');
-        return { granted: false, why: 'the witness cannot store it' };
+        log.error({ error: error.message }, 'cannot store the vote; refusing the request');
+        return { granted: false, why: 'the witness cannot store the vote' };
       }
       const { number, proposer } = after.epoch;
-      log.info({ view: `${number}.${proposer}`, members: after.members }, 'the vote goes to this view');
+      log.info({ view: `${number}.${proposer}`, members: after.members }, 'vote granted');
     }
     holder = after;
     return { granted, why };

@@ -1,25 +1,25 @@
-/** The file of the witness that says which view has its vote. */
+/** The file in which the witness records the view that holds its vote. */
 import type { Files } from '#src/host/ports.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
 import type { StoredVote } from './rule.ts';
 
 const NAME = 'picket-witness';
 const FORMAT = 1;
-const WAY_OUT = 'remove it while all nodes see each other, and start the witness again';
+const REMEDY = 'remove the file while all nodes can reach each other, then restart the witness';
 
 export type VoteFile =
   | { readonly ok: true; readonly vote: StoredVote | undefined }
-  /** `problem` is for an administrator, with the way out. */
+  /** `problem` is a message for the administrator and includes the remedy. */
   | { readonly ok: false; readonly problem: string };
 
-/** Reads the stored vote. Rejects with HostError when the file is there and can't be read. */
+/** Reads the stored vote. Rejects with HostError if the file exists but cannot be read. */
 export async function readVote(files: Files, path: string): Promise<VoteFile> {
   const bytes = await files.read(path);
   if (bytes === undefined) return { ok: true, vote: undefined };
   const stored = readStored(NAME, FORMAT, bytes);
   if (stored.kind === 'whole') return { ok: true, vote: stored.value as StoredVote };
-  if (stored.kind === 'damaged') return { ok: false, problem: `${path} is corrupt: ${WAY_OUT}` };
-  const { lines } = new LaterFormatError(path, FORMAT, stored.later, `or ${WAY_OUT}`);
+  if (stored.kind === 'damaged') return { ok: false, problem: `${path} is corrupt; ${REMEDY}` };
+  const { lines } = new LaterFormatError(path, FORMAT, stored.later, `or ${REMEDY}`);
   return { ok: false, problem: lines.join('; ') };
 }
 

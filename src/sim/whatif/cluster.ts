@@ -1,6 +1,6 @@
 /**
- * A cluster of somebody's cluster.xml in the simulated world: the daemons are real, and so is all that the file says about
- * them; resources, fence devices and hosts are played.
+ * Runs a user's cluster.xml in the simulated world. The daemons and their configuration are real, while resources,
+ * fence devices and hosts are simulated.
  */
 
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
@@ -19,7 +19,7 @@ import { createUptime, type Uptime } from './uptime.ts';
 import { USUAL_BOOT, USUAL_MIGRATION, type UsualTimes } from './usual-times.ts';
 
 export interface Heard {
-  /** World's time. */
+  /** Simulated time. */
   readonly at: Millis;
   readonly by: string;
   readonly event: ClusterEvent;
@@ -32,17 +32,17 @@ export interface PlayedCluster {
   readonly surroundings: Surroundings;
   readonly standIns: StandIns;
   readonly uptime: Uptime;
-  /** Events of all daemons, in the order of time. */
+  /** The events of all daemons, in chronological order. */
   readonly heard: readonly Heard[];
   /** Services whose starts or stops fail: `start service:web@1`. */
   readonly failing: Set<string>;
-  /** Whether the service has an address there whose interface has no link: it fails then, unless its `monitor_link` is off. */
+  /** Whether the service has a monitored address (`monitor_link`) on an interface without a link, which fails it. */
   isCutOff(service: ServiceConfig, node: number): boolean;
-  /** Starts, stops and migrations that are under way. */
+  /** The number of starts, stops and migrations in progress. */
   readonly busy: () => number;
-  /** From now on all takes its usual time. Before that, while the cluster is brought up, it goes fast. */
+  /** Switches to realistic durations. Operations are fast until then, while the cluster is being brought up. */
   begin(): void;
-  /** What a service does already before its cluster forms: it runs there. */
+  /** Makes a service run on a node before the cluster forms. */
   place(service: string, node: number): void;
 }
 
@@ -50,12 +50,12 @@ export interface PlayedTimes extends UsualTimes {
   readonly boot?: Millis | undefined;
 }
 
-/** The same for the same file: nothing else decides. */
+/** The seed is fixed so that results are reproducible. */
 const SEED = 1;
 const QUICK_BOOT: Millis = 1_000;
 
 export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): PlayedCluster {
-  const config = playable(given);
+  const config = sanitize(given);
   const heard: Heard[] = [];
   const failing = new Set<string>();
   let begun = false;
@@ -85,7 +85,7 @@ export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): P
     );
   }
 
-  /** Starts, stops and migrations take the time of real ones, and fail where they are to. */
+  /** Gives starts, stops and migrations realistic durations, and injects the requested failures. */
   function operate(node: number): Program {
     return (run) => {
       const [op = '', service = '', resource = ''] = run.command.args;
@@ -98,19 +98,19 @@ export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): P
           run.exit(code, stdout, stderr);
         },
       };
-      const takes = begun ? TAKES[op]?.(times, service, type) : undefined;
-      if (takes === undefined) return real(tapped);
+      const duration = begun ? DURATIONS[op]?.(times, service, type) : undefined;
+      if (duration === undefined) return real(tapped);
       busy += 1;
       const over = (): void => {
         busy -= 1;
       };
       run.onKill(over);
-      run.after(takes, () => {
+      run.after(duration, () => {
         over();
         const found = config.services.find(({ id }) => id === service);
-        if (failing.has(`${op} ${service}@${node}`)) run.exit(1, '', `the ${op} fails, as was asked for`);
+        if (failing.has(`${op} ${service}@${node}`)) run.exit(1, '', `simulated ${op} failure`);
         else if (op === 'start' && type === 'ip' && found !== undefined && isCutOff(found, node))
-          run.exit(1, '', 'the interface of its address has no link');
+          run.exit(1, '', 'the interface for this address has no link');
         else real(tapped);
       });
     };
@@ -142,20 +142,20 @@ export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): P
     place(service, node) {
       const found = config.services.find(({ id }) => id === service);
       for (const { type, name } of found === undefined ? [] : startOrder(found))
-        world.services.program(node)(atOnce(['start', service, `${type}:${name}`, '{}']));
+        world.services.program(node)(immediateRun(['start', service, `${type}:${name}`, '{}']));
     },
   };
 }
 
-/** Time of each operation that takes a time; a look at a resource takes none. */
-const TAKES: Readonly<Record<string, (times: PlayedTimes, service: string, type: string) => Millis>> = {
+/** The duration of each operation. Monitoring takes no time. */
+const DURATIONS: Readonly<Record<string, (times: PlayedTimes, service: string, type: string) => Millis>> = {
   start: (times, service, type) => times.start(service, type),
   stop: (times, _, type) => times.stop(type),
   migrate: () => USUAL_MIGRATION,
 };
 
-/** A program that does its work now. */
-function atOnce(args: readonly string[]): Run {
+/** Creates a program run that completes immediately. */
+function immediateRun(args: readonly string[]): Run {
   return {
     command: { file: SERVICE_PROGRAM, args, env: {}, timeout: 0 },
     after: (_delay, fn) => fn(),
@@ -164,8 +164,8 @@ function atOnce(args: readonly string[]): Run {
   };
 }
 
-/** The file without what would reach out of the simulated world, or hold a password. */
-function playable({ notify: _, ...config }: ClusterConfig): ClusterConfig {
+/** Removes settings that would reach outside the simulation or could contain a password. */
+function sanitize({ notify: _, ...config }: ClusterConfig): ClusterConfig {
   const nodes = config.nodes.map(({ unfence: __, ...node }) => ({ ...node, fence: playedMethods(node) }));
   return { ...config, nodes };
 }

@@ -1,11 +1,11 @@
-/** The forms in which events are typed. Words in capitals stand for names of the file. The order is that of the help. */
+/** The event syntax, in the order shown in the help. Uppercase words are placeholders for names in cluster.xml. */
 import type { ServiceVerb } from '#src/api/types/commands.ts';
 import type { Happening } from './event.ts';
 
-/** Names of the file that a form can ask for. */
+/** A placeholder for a name in cluster.xml. */
 export type Slot = 'NODE' | 'LINK' | 'SERVICE' | 'GUEST' | 'DEVICE' | 'TARGET' | 'CHECK';
 
-/** What stood in the place of each slot: a node's or link's number, else a name. */
+/** The value of each placeholder: a number for a node or link, and otherwise a name. */
 export interface Found {
   readonly node?: number;
   readonly link?: number;
@@ -17,7 +17,7 @@ export interface Found {
 
 export interface Form {
   readonly words: string;
-  /** Left out of the help: another way to say the same. */
+  /** An alias, which the help omits. */
   readonly also?: true;
   readonly make: (found: Found) => Happening;
 }

@@ -1,4 +1,4 @@
-/** Reads events as people type them: `power off node2 at 10s`. Wrong text is answered with the place and what would fit there. */
+/** Parses events such as `power off node2 at 10s`. Errors give the position and the expected input. */
 import { durationHelp, parseDuration } from '#src/config/duration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { didYouMean } from '#src/config/suggest.ts';
@@ -6,30 +6,30 @@ import type { Millis } from '#src/host/ports.ts';
 import type { PlannedEvent } from './event.ts';
 import { FORMS, type Form, type Found, type Slot } from './event-forms.ts';
 
-/** An event that nobody understands; the message is for the person who typed it. */
+/** An event that cannot be parsed. The message is shown to the user. */
 export class WrongEvent extends Error {
   override readonly name = 'WrongEvent';
 }
 
-/** Names that stand in the place of a slot, each with what it means. */
+/** The valid names for each placeholder, and their values. */
 type Names = Readonly<Record<Slot, ReadonlyMap<string, Found>>>;
 
 /** Latest time of an event. */
 export const LATEST: Millis = 24 * 3_600_000;
-/** Names that an error spells out. */
-const MOST_NAMES = 12;
+/** The maximum number of names listed in an error. */
+const MAX_NAMES = 12;
 
 const SLOTS: Readonly<Record<Slot, readonly [one: string, none: string]>> = {
   NODE: ['a node', 'a node'],
   LINK: ['a link', 'a link'],
-  SERVICE: ['a service', 'a service, but this file has none'],
-  GUEST: ['a guest or service', 'a guest, but this file has none'],
-  DEVICE: ['a fence device', 'a fence device, but this file has none'],
-  TARGET: ['a ping target', 'a ping target, but this file has none'],
-  CHECK: ['a health check', 'a health check, but this file has none'],
+  SERVICE: ['a service', 'a service (none is configured)'],
+  GUEST: ['a guest or service', 'a guest (none is configured)'],
+  DEVICE: ['a fence device', 'a fence device (none is configured)'],
+  TARGET: ['a ping target', 'a ping target (none is configured)'],
+  CHECK: ['a health check', 'a health check (none is configured)'],
 };
 
-/** The events in the order of time; one without a time happens at that of the one before. Throws WrongEvent. */
+/** Parses events and sorts them by time. An event without a time uses that of the previous one. Throws WrongEvent. */
 export function readEvents(texts: readonly string[], config: ClusterConfig): readonly PlannedEvent[] {
   const names = namesOf(config);
   let last: Millis = 0;
@@ -47,7 +47,7 @@ function namesOf({ nodes, heartbeat, services, health }: ClusterConfig): Names {
   const short = new Map<string, string[]>();
   for (const { id, instanceOf } of services) {
     served.set(id, { service: id });
-    // All instances together have the name that the file gives them.
+    // The configured name refers to all instances.
     const named = instanceOf ?? id;
     served.set(named, { service: named });
     const name = named.slice(named.indexOf(':') + 1);
@@ -66,21 +66,21 @@ function namesOf({ nodes, heartbeat, services, health }: ClusterConfig): Names {
   };
 }
 
-/** How far one form reads a text. */
-interface Reading {
+/** The result of matching one form against the input. */
+interface Match {
   readonly form: Form;
   readonly found: Found;
-  /** Place of the first character that it does not read. */
+  /** The index of the first unmatched character. */
   readonly end: number;
-  /** What would have to stand there; undefined when the form is complete. */
+  /** The token expected at `end`, or undefined if the form is complete. */
   readonly wants: string | undefined;
 }
 
 function readEvent(given: string, names: Names, last: Millis): PlannedEvent {
   const text = given.trim().replaceAll(/\s+/g, ' ');
-  if (text === '') throw new WrongEvent('an event without words; such as: power off NODE at 10s');
-  const readings = FORMS.map((form) => read(form, text, names));
-  const complete = readings.filter(({ wants }) => wants === undefined);
+  if (text === '') throw new WrongEvent('empty event (example: power off NODE at 10s)');
+  const matches = FORMS.map((form) => read(form, text, names));
+  const complete = matches.filter(({ wants }) => wants === undefined);
   for (const { form, found, end } of complete.toSorted((a, b) => b.end - a.end)) {
     const rest = text.slice(end).trim();
     if (rest === '') return { at: last, text, what: form.make(found) };
@@ -88,18 +88,18 @@ function readEvent(given: string, names: Names, last: Millis): PlannedEvent {
     if (time !== undefined)
       return { at: timeOf(time, text), text: text.slice(0, end).trim(), what: form.make(found) };
   }
-  throw new WrongEvent(refusal(text, readings, names));
+  throw new WrongEvent(syntaxError(text, matches, names));
 }
 
 function timeOf(time: string, text: string): Millis {
   const at = parseDuration(time, 'plain');
   if (at === undefined)
-    throw new WrongEvent(`"${text}": "${time}" is no time: ${durationHelp(time, 'plain')}`);
-  if (at > LATEST) throw new WrongEvent(`"${text}": at most 24h after the beginning`);
+    throw new WrongEvent(`invalid time "${time}" in "${text}": ${durationHelp(time, 'plain')}`);
+  if (at > LATEST) throw new WrongEvent(`"${text}": the time must be at most 24h after the start`);
   return at;
 }
 
-function read(form: Form, text: string, names: Names): Reading {
+function read(form: Form, text: string, names: Names): Match {
   let at = 0;
   let found: Found = {};
   for (const word of form.words.split(' ')) {
@@ -113,10 +113,10 @@ function read(form: Form, text: string, names: Names): Reading {
   return { form, found, end: at, wants: undefined };
 }
 
-/** The longest of the words that stands there as a whole; names of nodes may be typed in any case, as everywhere. */
-function longest(text: string, at: number, words: Iterable<string>): string | undefined {
+/** Returns the longest candidate that matches whole words at `at`. Matching is case-insensitive, as for node names. */
+function longest(text: string, at: number, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;
-  for (const word of words) {
+  for (const word of candidates) {
     const end = at + word.length;
     if (end < text.length && text[end] !== ' ') continue;
     if (text.slice(at, end).toLowerCase() !== word.toLowerCase()) continue;
@@ -127,30 +127,30 @@ function longest(text: string, at: number, words: Iterable<string>): string | un
   return best;
 }
 
-/** Where the text stops being understood, and what would fit there. */
-function refusal(text: string, readings: readonly Reading[], names: Names): string {
-  const end = Math.max(...readings.map((reading) => reading.end));
-  const wants = new Set(readings.filter((reading) => reading.end === end).map((reading) => reading.wants));
+/** Describes where parsing failed and what was expected. */
+function syntaxError(text: string, matches: readonly Match[], names: Names): string {
+  const end = Math.max(...matches.map((match) => match.end));
+  const wants = new Set(matches.filter((match) => match.end === end).map((match) => match.wants));
   const rest = text.slice(end);
-  const words = [...wants].flatMap((want) => {
+  const candidates = [...wants].flatMap((want) => {
     if (want === undefined) return ['at'];
     return want in SLOTS ? [...names[want as Slot].keys()] : [want];
   });
-  const near = didYouMean(rest.split(' ')[0] ?? '', new Set(words));
+  const near = didYouMean(rest.split(' ')[0] ?? '', new Set(candidates));
   if (end === 0) {
     const meant = near === undefined ? '' : `; ${near}`;
-    return `"${text}" is no event that can be played${meant} (all of them: picket simulate --events)`;
+    return `unknown event "${text}"${meant} (list all events with picket simulate --events)`;
   }
-  const place = `"${text}": not understood after "${text.slice(0, end).trim()}"${rest === '' ? ', where it ends' : ''}`;
+  const place = `"${text}": ${rest === '' ? 'unexpected end' : 'syntax error'} after "${text.slice(0, end).trim()}"`;
   if (near !== undefined) return `${place}; ${near}`;
-  const all = [...wants].map((want) => (want === undefined ? 'at TIME' : fits(want, names)));
-  return `${place}; there fits: ${[...new Set(all)].join(', ')}`;
+  const all = [...wants].map((want) => (want === undefined ? 'at TIME' : describeExpected(want, names)));
+  return `${place}; expected: ${[...new Set(all)].join(', ')}`;
 }
 
-function fits(want: string, names: Names): string {
+function describeExpected(want: string, names: Names): string {
   if (!(want in SLOTS)) return want;
   const [one, none] = SLOTS[want as Slot];
   const known = [...names[want as Slot].keys()].filter((name) => !name.includes(':') || want === 'TARGET');
   if (known.length === 0) return none;
-  return `${one} (${known.slice(0, MOST_NAMES).join(', ')}${known.length > MOST_NAMES ? ', ...' : ''})`;
+  return `${one} (${known.slice(0, MAX_NAMES).join(', ')}${known.length > MAX_NAMES ? ', ...' : ''})`;
 }

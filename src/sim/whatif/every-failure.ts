@@ -1,4 +1,4 @@
-/** Plays every single failure of a cluster.xml, one after the other, and tries what would help against the worst of them. */
+/** Simulates each single failure of a cluster.xml in turn, and tests possible improvements for the worst ones. */
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -9,23 +9,23 @@ import type { NodeOutcome, Simulated } from './result.ts';
 import { type Play, simulate, startedCluster } from './simulate.ts';
 
 export interface FailureOutcome {
-  /** Events with which `picket simulate` plays the same. */
+  /** The events that reproduce this failure with `picket simulate`. */
   readonly events: readonly string[];
   readonly kind: Failure['kind'];
-  /** Nodes or services that were not played, as they are like the one that was. */
+  /** Equivalent nodes or services that were not simulated separately. */
   readonly alike: readonly string[];
-  /** Services that ran on without a break. */
+  /** Services that ran without interruption. */
   readonly up: readonly string[];
-  /** Services that were down for a time, and run in the end. */
+  /** Services that were down temporarily and recovered. */
   readonly down: readonly { readonly service: string; readonly for: Millis }[];
-  /** Services that are down in the end. */
+  /** Services that are still down at the end. */
   readonly lost: readonly string[];
   readonly why: readonly string[];
   readonly fenced: readonly string[];
-  /** Nodes that the others miss in the end and can't fence: nothing fails over until that is repaired. */
+  /** Nodes that are missing at the end and cannot be fenced, which blocks failover. */
   readonly apart: readonly string[];
   readonly todo: readonly Advice[];
-  /** What was tried and helps, and what is left of the trouble then. */
+  /** The tested changes that help, with the remaining impact of each. */
   readonly helps: readonly Help[];
 }
 
@@ -37,14 +37,14 @@ export interface Help {
 
 export interface EveryFailure {
   readonly count: number;
-  /** One row after the other, as soon as it is known. */
+  /** Yields each row as soon as it is available. */
   readonly rows: AsyncGenerator<FailureOutcome, void, void>;
 }
 
 type Question = Omit<Play, 'events'>;
 
 export async function everyFailure(question: Question): Promise<EveryFailure> {
-  // All begin where the first start has put the services: that also takes less time than to start them again.
+  // Every run starts from the placement of the first startup, which is also faster than starting the services again.
   const today = question.today ?? (await startedCluster(question));
   const placed = new Map(
     today.services.flatMap(({ id, state, owner }) =>
@@ -52,20 +52,20 @@ export async function everyFailure(question: Question): Promise<EveryFailure> {
     ),
   );
   const failures = failuresOf(question.config, placed);
-  return { count: failures.length, rows: play({ ...question, today }, failures) };
+  return { count: failures.length, rows: simulateAll({ ...question, today }, failures) };
 }
 
-async function* play(
+async function* simulateAll(
   question: Question,
   failures: readonly Failure[],
 ): AsyncGenerator<FailureOutcome, void, void> {
   for (const failure of failures) {
-    const result = await playOne(question, question.config, failure);
-    yield { ...summary(failure, result), helps: await tryHelp(question, failure, result) };
+    const result = await simulateOne(question, question.config, failure);
+    yield { ...summary(failure, result), helps: await tryImprovements(question, failure, result) };
   }
 }
 
-function playOne(question: Question, config: ClusterConfig, { events }: Failure): Promise<Simulated> {
+function simulateOne(question: Question, config: ClusterConfig, { events }: Failure): Promise<Simulated> {
   return simulate({ ...question, config, events: readEvents(events, config) });
 }
 
@@ -91,16 +91,20 @@ function summary({ events, kind, alike }: Failure, result: Simulated): Omit<Fail
 }
 
 /** Replays the failure with each change that could help. */
-async function tryHelp(question: Question, failure: Failure, result: Simulated): Promise<readonly Help[]> {
+async function tryImprovements(
+  question: Question,
+  failure: Failure,
+  result: Simulated,
+): Promise<readonly Help[]> {
   const isNetwork = failure.kind === 'cable' || failure.kind === 'switch';
-  const before = harm(result);
+  const before = impactOf(result);
   if (before.lost + before.apart === 0 && !(isNetwork && before.down > 0)) return [];
   const helps: Help[] = [];
   for (const { text, config } of improvementsFor(question.config, failure)) {
-    const { lost, apart, down } = harm(await playOne(question, config, failure));
+    const { lost, apart, down } = impactOf(await simulateOne(question, config, failure));
     const isAsBad = lost === before.lost && apart === before.apart;
     const isBetter = lost < before.lost || (lost === before.lost && apart < before.apart);
-    // Where a node dies its services have to start elsewhere; a fault of the network need not stop any.
+    // A node failure always forces its services to move, but a network fault need not interrupt any.
     if (!isBetter && !(isAsBad && isNetwork && down < before.down)) continue;
     helps.push({ text, lost, down });
     if (lost + apart === 0) break;
@@ -108,14 +112,14 @@ async function tryHelp(question: Question, failure: Failure, result: Simulated):
   return helps;
 }
 
-interface Harm {
+interface Impact {
   readonly lost: number;
   readonly down: number;
-  /** Nodes that are cut off, or can't be fenced. */
+  /** Nodes that are cut off or cannot be fenced. */
   readonly apart: number;
 }
 
-function harm({ services, nodes }: Simulated): Harm {
+function impactOf({ services, nodes }: Simulated): Impact {
   return {
     lost: services.filter(({ lost }) => lost).length,
     down: services.filter(({ down }) => down > 0).length,

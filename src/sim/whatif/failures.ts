@@ -1,16 +1,16 @@
-/** Every single failure that a cluster.xml has a part for. Of parts that are alike in a large cluster one stands for all. Pure. */
+/** Lists every single failure for a cluster.xml. In a large cluster, one component represents its equivalents. */
 import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
 import { programOf } from '#src/config/fencing/idle-agents.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 
 export interface Failure {
-  /** As it would be typed: `picket simulate` plays the same. */
+  /** The events in `picket simulate` syntax. */
   readonly events: readonly string[];
-  /** What fails, and all that are like it and were not played. */
+  /** The failing component. `alike` lists its equivalents, which are not simulated. */
   readonly part: string;
   readonly alike: readonly string[];
-  /** The node that goes, or is cut off; the service that fails. */
+  /** The node that fails or is cut off. */
   readonly node?: number;
   readonly service?: string;
   readonly kind:
@@ -25,14 +25,14 @@ export interface Failure {
     | 'start';
 }
 
-/** Up to so many nodes each is played by itself. */
+/** Up to this cluster size, each node is simulated individually. */
 const FEW_NODES = 4;
 
-/** `placed`: the node of each service that runs now. */
+/** `placed` maps each running service to its node. */
 export function failuresOf(config: ClusterConfig, placed: ReadonlyMap<string, string>): readonly Failure[] {
   const { nodes, heartbeat, quorum } = config;
   const some =
-    nodes.length <= FEW_NODES ? nodes.map((node) => [node]) : alikeBy(nodes, (node) => kindOf(node, config));
+    nodes.length <= FEW_NODES ? nodes.map((node) => [node]) : groupBy(nodes, (node) => kindOf(node, config));
   const ofNodes = some.flatMap(([node, ...others]) =>
     node === undefined ? [] : nodeFailures(node, others, config),
   );
@@ -79,7 +79,7 @@ function nodeFailures(
   ];
 }
 
-/** A device that fails does no harm before its node does: so that one crashes a minute later. */
+/** A failed fence device is harmless until its node fails, so the node crashes a minute later. */
 function deviceFailures([node, ...others]: readonly NodeConfig[]): readonly Failure[] {
   if (node === undefined) return [];
   return devicesOf(node).map((device, index) => ({
@@ -98,9 +98,9 @@ function devicesOf({ fence }: NodeConfig): readonly string[] {
 function serviceFailures(config: ClusterConfig, placed: ReadonlyMap<string, string>): readonly Failure[] {
   const running = config.services.filter(({ id }) => placed.has(id));
   const isLarge = config.nodes.length > FEW_NODES;
-  const groups = alikeBy(
+  const groups = groupBy(
     running,
-    (service) => `${isLarge ? '' : placed.get(service.id)} ${habits(service, config)}`,
+    (service) => `${isLarge ? '' : placed.get(service.id)} ${equivalenceKey(service, config)}`,
   );
   return groups.flatMap(([first, ...others]): readonly Failure[] => {
     if (first === undefined) return [];
@@ -112,12 +112,12 @@ function serviceFailures(config: ClusterConfig, placed: ReadonlyMap<string, stri
   });
 }
 
-/** A device that several nodes share is played once. */
+/** A device shared by several nodes is simulated only once. */
 function firstOfEach(failures: readonly Failure[]): readonly Failure[] {
   return failures.filter(({ part }, index) => failures.findIndex((one) => one.part === part) === index);
 }
 
-function alikeBy<T>(all: readonly T[], keyOf: (one: T) => string): readonly (readonly T[])[] {
+function groupBy<T>(all: readonly T[], keyOf: (one: T) => string): readonly (readonly T[])[] {
   const groups = new Map<string, T[]>();
   for (const one of all) {
     const key = keyOf(one);
@@ -126,15 +126,15 @@ function alikeBy<T>(all: readonly T[], keyOf: (one: T) => string): readonly (rea
   return [...groups.values()];
 }
 
-/** What decides how the cluster gets over the loss of a node, but for what runs there now. */
+/** The settings that determine how the cluster recovers from losing a node, ignoring its current services. */
 function kindOf({ id, votes, fence }: NodeConfig, { domains }: ClusterConfig): string {
   const methods = fence.map((method) => method.devices.map(({ agent, action }) => `${agent} ${action}`));
   const places = domains.map(({ members }) => members.find(({ node }) => node === id)?.priority ?? null);
   return JSON.stringify([votes, methods, places]);
 }
 
-/** All of a service but its names. One with relations is like no other. */
-function habits(service: ServiceConfig, { services }: ClusterConfig): string {
+/** A service's settings without its names. A service with relations is never equivalent to another. */
+function equivalenceKey(service: ServiceConfig, { services }: ClusterConfig): string {
   const { id, name: _, resources: __, instanceOf, only: ___, ...rest } = service;
   const needed = services.some(({ depend }) => depend.includes(instanceOf ?? id));
   const related = needed || [service.depend.length, service.exclusive].some((count) => count > 0);

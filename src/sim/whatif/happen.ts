@@ -1,14 +1,14 @@
-/** Makes events real in a cluster that is played. */
+/** Applies events to a simulated cluster. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { RESTART_MS, type SimHost } from '#src/sim/host.ts';
 import type { PlayedCluster } from './cluster.ts';
 import type { Happening } from './event.ts';
 import { speaker } from './today.ts';
 
-/** Longer than anything that is played. */
-const FOR_EVER = 1e9;
+/** Longer than any simulation. */
+const FOREVER = 1e9;
 
-/** `answered` is called with the answer to an operator's command. */
+/** `answered` receives the result of an operator command. */
 export function happen(
   cluster: PlayedCluster,
   what: Happening,
@@ -28,7 +28,7 @@ export function happen(
       power.crash(host());
       break;
     case 'hang':
-      host().pause(FOR_EVER);
+      host().pause(FOREVER);
       uptime.lookAtAll();
       break;
     case 'wake':
@@ -77,14 +77,14 @@ export function happen(
     case 'no-start':
     case 'no-stop':
     case 'starts-again':
-      trouble(cluster, what);
+      applyServiceFault(cluster, what);
       break;
     default:
-      order(cluster, what, answered);
+      runCommand(cluster, what, answered);
   }
 }
 
-/** Services whose addresses can't be reached any more fail where they run. */
+/** Fails the running services whose addresses have become unreachable. */
 function failCutOff({ config, world, standIns, isCutOff }: PlayedCluster): void {
   for (const service of config.services) {
     for (const host of world.hosts) {
@@ -95,7 +95,7 @@ function failCutOff({ config, world, standIns, isCutOff }: PlayedCluster): void 
   }
 }
 
-function trouble(
+function applyServiceFault(
   { config, world, standIns, failing }: PlayedCluster,
   what: Extract<Happening, { readonly kind: 'service-fails' | 'no-start' | 'no-stop' | 'starts-again' }>,
 ): void {
@@ -115,7 +115,7 @@ function trouble(
   }
 }
 
-function order(
+function runCommand(
   cluster: PlayedCluster,
   what: Extract<Happening, { readonly kind: 'command' | 'standby' | 'online' | 'reboot' | 'fence' }>,
   answered: (result: CommandResult) => void,
@@ -123,7 +123,7 @@ function order(
   const daemon = speaker(cluster);
   const name = (id: number): string => cluster.world.host(id).name;
   if (daemon === undefined) {
-    answered({ code: 'FAIL', message: 'no node has a daemon that could take the command', owner: null });
+    answered({ code: 'FAIL', message: 'no daemon is running to accept the command', owner: null });
     return;
   }
   const answer = (): Promise<CommandResult> => {

@@ -1,20 +1,20 @@
-/** Changes of a cluster.xml that may help against a failure. Whether one does is found out by playing the failure again. Pure. */
+/** Candidate changes to cluster.xml that may mitigate a failure. Each is tested by simulating the failure again. */
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Failure } from './failures.ts';
 
 export interface Improvement {
-  /** In words that follow "would help:". */
+  /** A noun phrase that describes the change. */
   readonly text: string;
   readonly config: ClusterConfig;
 }
 
-/** Addresses for documentation (RFC 5737): no real network has them. */
+/** Documentation addresses (RFC 5737), which no real network uses. */
 const NET = '192.0.2.';
 const OUTSIDE = '198.51.100.1';
 
 type Proposal = (config: ClusterConfig, failure: Failure) => Improvement | undefined;
 
-/** What could help, the smallest change first. */
+/** Returns the candidate changes, smallest first. */
 export function improvementsFor(config: ClusterConfig, failure: Failure): readonly Improvement[] {
   return PROPOSALS.flatMap((propose) => propose(config, failure) ?? []);
 }
@@ -25,7 +25,7 @@ const secondLink: Proposal = (config, { kind }) => {
   const link = 'second';
   const address = (id: number) => ({ link, ip: `${NET}${id}`, port: heartbeat.port });
   return {
-    text: 'a second heartbeat <link>, over another switch',
+    text: 'a second heartbeat <link> through a different switch',
     config: {
       ...config,
       heartbeat: { ...heartbeat, links: [...heartbeat.links, link] },
@@ -47,14 +47,14 @@ const secondMethod: Proposal = (config, { kind, node: id }) => {
   const fence = [...node.fence, { name: 'another method', devices: [outlet] }];
   const better: NodeConfig = { ...node, fence };
   return {
-    text: `${node.fence.length === 0 ? 'a' : 'another'} fence <method> that needs nothing of the host, such as a switched outlet`,
+    text: `${node.fence.length === 0 ? 'a' : 'another'} fence <method> that is independent of the host, such as a switched PDU`,
     config: { ...config, nodes: config.nodes.map((one) => (one === node ? better : one)) },
   };
 };
 
 const twoNode: Proposal = (config, { kind }) => {
   const { nodes, quorum } = config;
-  if (nodes.length !== 2 || quorum.twoNode || quorum.witness !== undefined || isOfService(kind))
+  if (nodes.length !== 2 || quorum.twoNode || quorum.witness !== undefined || isServiceFailure(kind))
     return undefined;
   return {
     text: '<cman two_node="yes"/>',
@@ -71,14 +71,14 @@ const pingTarget: Proposal = (config, { kind }) => {
   if (gateway === own || config.nodes.some(({ addresses }) => addresses.some(({ ip }) => ip === gateway)))
     return undefined;
   return {
-    text: 'a <ping> target, such as the router of that network',
+    text: 'a <ping> target, such as the router on that network',
     config: { ...config, heartbeat: { ...heartbeat, ping: [gateway] } },
   };
 };
 
 const witness: Proposal = (config, { kind }) => {
   const { nodes, quorum, heartbeat } = config;
-  if (quorum.witness !== undefined || nodes.length % 2 === 1 || isOfService(kind)) return undefined;
+  if (quorum.witness !== undefined || nodes.length % 2 === 1 || isServiceFailure(kind)) return undefined;
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0) + 1;
   const asked = { host: OUTSIDE, port: heartbeat.port, votes: 1 };
   return {
@@ -103,7 +103,7 @@ const moreNodes: Proposal = (config, { service, node }) => {
     narrow.includes(domain) ? { ...domain, restricted: false } : domain,
   );
   const listed = narrow.map(({ name }) => name).join(', ');
-  return { text: `more nodes for the failover domain ${listed}`, config: { ...config, domains } };
+  return { text: `more nodes in failover domain ${listed}`, config: { ...config, domains } };
 };
 
 const recovery: Proposal = (config, { service }) => {
@@ -126,6 +126,6 @@ const PROPOSALS: readonly Proposal[] = [
   witness,
 ];
 
-function isOfService(kind: Failure['kind']): boolean {
+function isServiceFailure(kind: Failure['kind']): boolean {
   return kind === 'service' || kind === 'start';
 }

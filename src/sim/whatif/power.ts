@@ -1,6 +1,6 @@
 /**
- * The power of the hosts that are played, and the fence devices of their cluster.xml. A management controller dies with the
- * power of its host; a host on several outlets is off when all of them are.
+ * Simulates host power and the fence devices in cluster.xml. A BMC loses power with its host. A host with several
+ * outlets is off only when all of them are off.
  */
 
 import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
@@ -13,39 +13,39 @@ import type { SimHost } from '#src/sim/host.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 
 /**
- * `switched`: whoever can turns it on again. `unplugged`: also what is built into the host has no power. `away`: it stays off
- * until a person turns it on.
+ * `switched`: a fence device can power the host on again. `unplugged`: the BMC has no power either. `away`: the host
+ * stays off until an operator powers it on.
  */
 export type Off = 'switched' | 'unplugged' | 'away';
 
 export interface Power {
-  /** Nothing of the host runs any more; with the power on, its devices still say on. */
+  /** Halts the host. It still has power, so its fence devices report it as on. */
   crash(host: SimHost): void;
   off(host: SimHost, how: Off): void;
   on(host: SimHost): void;
-  /** Whether a device does what it is told. */
+  /** Makes a device work or fail. */
   setDevice(device: string, works: boolean): void;
-  /** All devices of a node, for this node alone. */
+  /** Makes all devices work or fail for this node only. */
   setFence(node: number, works: boolean): void;
-  /** The fence agents as that host runs them. */
+  /** The fence agent program on that host. */
   program(by: number): Program;
 }
 
 export interface PowerParts {
-  /** With their methods as they are played. */
+  /** The nodes with their simulated fence methods. */
   readonly nodes: readonly NodeConfig[];
   readonly host: (id: number) => SimHost;
-  /** Whether a host reaches that address now. */
+  /** Whether a host can currently reach that address. */
   readonly reaches: (by: number, address: string) => boolean;
 }
 
-const LOOK_MS: Millis = 700;
+const STATUS_MS: Millis = 700;
 const SWITCH_MS: Millis = 3_000;
-/** Time until an agent gives up a device that says nothing. */
-const SILENCE_MS: Millis = 20_000;
+/** The agent's timeout for a device that does not respond. */
+const TIMEOUT_MS: Millis = 20_000;
 const SECOND: Millis = 1_000;
 
-/** Attributes of a device that is played: no others are given on, as they may hold passwords. */
+/** The attributes of a simulated device. Other attributes are dropped because they may contain passwords. */
 const DEVICE = 'played_device';
 const NODE = 'played_node';
 const ADDRESS = 'played_address';
@@ -53,25 +53,28 @@ const SORT = 'played_sort';
 const PORT = 'port';
 const ADDRESSES = ['ip', 'ipaddr', 'hostname', 'address'];
 
-/** `inside`: a management controller. `outlet`: one of several feeds. `idle`: it switches nothing. */
+/** `inside` is a BMC, `outlet` is one of several power feeds, and `idle` is an agent that controls no power. */
 type Sort = 'inside' | 'outlet' | 'switch' | 'idle';
 
-/** Fence agents of the file by name, for the programs of the hosts. */
+/** The names of the configured fence agents, which each host must provide as programs. */
 export function fenceAgents({ nodes }: ClusterConfig): readonly string[] {
   return [...new Set(nodes.flatMap(({ fence }) => fence.flatMap(({ devices }) => devices.map(agentOf))))];
 }
 
-/** The node's fence methods as they are played. */
+/** Returns the simulated versions of the node's fence methods. */
 export function playedMethods(node: NodeConfig): readonly FenceMethod[] {
   return node.fence.map((method) => {
     const feeds = new Set(
       method.devices.map(({ name, attributes }) => `${name} ${attributes['port'] ?? ''}`),
     );
-    return { ...method, devices: method.devices.map((device) => played(device, node.id, feeds.size > 1)) };
+    return {
+      ...method,
+      devices: method.devices.map((device) => simulatedDevice(device, node.id, feeds.size > 1)),
+    };
   });
 }
 
-function played(device: FenceDevice, node: number, isOneOfSeveral: boolean): FenceDevice {
+function simulatedDevice(device: FenceDevice, node: number, isOneOfSeveral: boolean): FenceDevice {
   const { name, agent, attributes } = device;
   const address = ADDRESSES.map((key) => attributes[key]).find((value) => value !== undefined) ?? '';
   const program = programOf(agent);
@@ -93,7 +96,7 @@ function played(device: FenceDevice, node: number, isOneOfSeveral: boolean): Fen
   };
 }
 
-/** With a path even the built-in agent is taken for a program. */
+/** Adding a path makes even a built-in agent run as an external program. */
 function agentOf({ agent }: Pick<FenceDevice, 'agent'>): string {
   return isBuiltIn(agent) ? `/usr/sbin/${agent}` : agent;
 }
@@ -103,10 +106,10 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
   const unfenced = new Set<number>();
   const unplugged = new Set<number>();
   const away = new Set<number>();
-  /** Hosts that have power and run nothing. */
+  /** Hosts that are powered on but halted. */
   const crashed = new Set<number>();
-  /** Outlets that are off, each by device, port and node. */
-  const dark = new Set<string>();
+  /** Outlets that are off, identified by device and port. */
+  const offOutlets = new Set<string>();
   const outlets = new Map(nodes.map((node) => [node.id, outletsOf(node)]));
 
   function cut(target: SimHost): void {
@@ -116,23 +119,23 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
 
   function switchOff(target: SimHost, sort: Sort, outlet: string): void {
     if (sort === 'outlet') {
-      dark.add(outlet);
-      if ([...(outlets.get(target.id) ?? [])].some((other) => !dark.has(other))) return;
+      offOutlets.add(outlet);
+      if ([...(outlets.get(target.id) ?? [])].some((other) => !offOutlets.has(other))) return;
     }
     cut(target);
   }
 
   function switchOn(target: SimHost, sort: Sort, outlet: string): void {
-    const wasDark = [...(outlets.get(target.id) ?? [])].every((other) => dark.has(other));
+    const wasOff = [...(outlets.get(target.id) ?? [])].every((other) => offOutlets.has(other));
     if (sort === 'outlet') {
-      dark.delete(outlet);
-      if (!wasDark) return;
+      offOutlets.delete(outlet);
+      if (!wasOff) return;
     }
     if (!unplugged.has(target.id) && !away.has(target.id)) target.powerOn();
   }
 
   function isOn(target: SimHost, sort: Sort, outlet: string): boolean {
-    return sort === 'outlet' ? !dark.has(outlet) : target.powered || crashed.has(target.id);
+    return sort === 'outlet' ? !offOutlets.has(outlet) : target.powered || crashed.has(target.id);
   }
 
   function act(run: Run, given: ReadonlyMap<string, string>, by: number): void {
@@ -146,11 +149,12 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
       unfenced.has(target.id) ||
       (sort === 'inside' && unplugged.has(target.id)) ||
       !reaches(by, given.get(ADDRESS) ?? '');
-    const looks = action === 'status' || action === 'monitor';
+    const isQuery = action === 'status' || action === 'monitor';
     const delay = action === 'on' ? 0 : (Number.parseFloat(given.get('delay') ?? '0') || 0) * SECOND;
-    if (sort === 'idle') run.after(LOOK_MS, () => run.exit(1, '', 'it switches nothing off\n'));
-    else if (isSilent) run.after(SILENCE_MS, () => run.exit(1, '', 'Connection timed out\n'));
-    else if (looks) run.after(LOOK_MS, () => tell(run, isOn(target, sort, outlet)));
+    if (sort === 'idle')
+      run.after(STATUS_MS, () => run.exit(1, '', 'this agent does not power anything off\n'));
+    else if (isSilent) run.after(TIMEOUT_MS, () => run.exit(1, '', 'Connection timed out\n'));
+    else if (isQuery) run.after(STATUS_MS, () => reportStatus(run, isOn(target, sort, outlet)));
     else
       run.after(SWITCH_MS + delay, () => {
         if (action !== 'on') switchOff(target, sort, outlet);
@@ -174,7 +178,7 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
       unplugged.delete(target.id);
       away.delete(target.id);
       if (crashed.delete(target.id) || !target.powered) {
-        for (const outlet of outlets.get(target.id) ?? []) dark.delete(outlet);
+        for (const outlet of outlets.get(target.id) ?? []) offOutlets.delete(outlet);
         target.powerOn();
       }
     },
@@ -198,7 +202,7 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
   };
 }
 
-function tell(run: Run, on: boolean): void {
+function reportStatus(run: Run, on: boolean): void {
   run.exit(on ? 0 : 2, `Status: ${on ? 'ON' : 'OFF'}\n`);
 }
 
@@ -212,7 +216,7 @@ function outletOf(device: string, port = ''): string {
   return `${device} ${port}`;
 }
 
-/** Devices that only take the disks away don't know `reboot`, and say nothing of the power. */
+/** Storage fencing devices do not support `reboot` and do not report the power state. */
 function metadata(agent: string): string {
   const actions = ['on', 'off', 'status', 'monitor', 'metadata', ...(leavesRunning(agent) ? [] : ['reboot'])];
   const listed = actions.map((name) => `<action name="${name}"/>`).join('');

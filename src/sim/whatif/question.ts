@@ -1,6 +1,6 @@
 /**
- * What if ...? The entrance for the command line and for pages: from the text of a cluster.xml, the state of its cluster and events as
- * they are typed, to what comes of them.
+ * The entry point for the CLI and the web page. It takes the text of a cluster.xml, the cluster's status and a list of
+ * events, and returns the simulated outcome.
  */
 import { agents } from '#src/agents/registry.ts';
 import { durationHelp, parseDuration } from '#src/config/duration.ts';
@@ -15,18 +15,18 @@ import { type Play, simulate } from './simulate.ts';
 import type { Today } from './today.ts';
 
 export interface Question {
-  /** Text of the cluster.xml, and its name in messages. Passwords may be masked. */
+  /** The contents of cluster.xml, in which passwords may be masked. `file` is its name in messages. */
   readonly text: string;
   readonly file: string;
-  /** Status of the cluster as `GET /v1/status` has it; undefined: all nodes start. */
+  /** The status from `GET /v1/status`. If undefined, the simulation begins by starting all nodes. */
   readonly today?: Today | undefined;
   /** `web=30s`: how long a service takes to start. */
   readonly startTimes?: readonly string[];
-  /** `5min`: from power on until picketd runs. */
+  /** The time from power-on until picketd runs, such as `5min`. */
   readonly bootTime?: string | undefined;
 }
 
-/** The question has no answer; the message is for the person who asked. `file`: it lies in the file, else in the words. */
+/** Invalid input, with a message for the user. `about` is `file` for cluster.xml and `words` for the arguments. */
 export class WrongQuestion extends Error {
   override readonly name = 'WrongQuestion';
   readonly about: 'file' | 'words';
@@ -36,25 +36,25 @@ export class WrongQuestion extends Error {
   }
 }
 
-/** Plays events such as `power off node2 at 10s`. Rejects with WrongQuestion. */
+/** Simulates events such as `power off node2 at 10s`. Rejects with WrongQuestion. */
 export async function whatIf(question: Question, events: readonly string[]): Promise<Simulated> {
-  const play = prepare(question);
-  return simulate({ ...play, events: understood(events, play.config) });
+  const setup = prepare(question);
+  return simulate({ ...setup, events: parseEvents(events, setup.config) });
 }
 
-/** Plays every single failure, and gives one row after the other. Rejects with WrongQuestion. */
+/** Simulates every single failure and yields one row for each. Rejects with WrongQuestion. */
 export async function whatIfAnythingFails(question: Question): Promise<EveryFailure> {
   return everyFailure(prepare(question));
 }
 
-/** The file as it would be played. Throws WrongQuestion. */
+/** Loads the configuration for a simulation. Throws WrongQuestion. */
 export function readPlayable({ text, file }: Pick<Question, 'text' | 'file'>): ClusterConfig {
-  // Masked passwords are as good as any: nobody asks for them.
+  // Masked passwords are fine because the simulation never uses them.
   const { config, problems } = loadConfig(text, file, agents, false);
   if (config === undefined) {
     const worst = problems.find(({ severity }) => severity === 'error');
     const place = worst === undefined ? '' : `${file}:${worst.line}:${worst.column}: ${worst.message}; `;
-    throw new WrongQuestion('file', `${place}all errors: picket check ${file}`);
+    throw new WrongQuestion('file', `${place}to list all errors, run picket check ${file}`);
   }
   const large = tooLarge(config);
   if (large !== undefined) throw new WrongQuestion('file', `${file}: ${large}`);
@@ -72,7 +72,7 @@ function prepare(question: Question): Omit<Play, 'events'> {
   };
 }
 
-function understood(texts: readonly string[], config: ClusterConfig): Play['events'] {
+function parseEvents(texts: readonly string[], config: ClusterConfig): Play['events'] {
   try {
     return readEvents(texts, config);
   } catch (error) {
@@ -84,13 +84,13 @@ function understood(texts: readonly string[], config: ClusterConfig): Play['even
 function startTimeOf(text: string, { services }: ClusterConfig): readonly [string, Millis] {
   const at = text.lastIndexOf('=');
   if (at < 1)
-    throw new WrongQuestion('words', `start time: write SERVICE=TIME, such as web=30s, not "${text}"`);
+    throw new WrongQuestion('words', `invalid start time "${text}": expected SERVICE=TIME, such as web=30s`);
   const name = text.slice(0, at);
   const found = services.find(({ id }) => id === name) ?? services.find((service) => service.name === name);
   if (found === undefined) {
     const near = serviceNear(name, services);
-    const hint = near === undefined ? '' : `: did you mean ${near}?`;
-    throw new WrongQuestion('words', `start time: there is no service ${name} in this file${hint}`);
+    const hint = near === undefined ? '' : `; did you mean ${near}?`;
+    throw new WrongQuestion('words', `start time: unknown service ${name}${hint}`);
   }
   return [found.id, timeOf(text.slice(at + 1), 'start time')];
 }
@@ -98,18 +98,16 @@ function startTimeOf(text: string, { services }: ClusterConfig): readonly [strin
 function timeOf(text: string, what: string): Millis {
   const time = parseDuration(text, 'plain');
   if (time !== undefined) return time;
-  throw new WrongQuestion('words', `${what}: "${text}" is no time: ${durationHelp(text, 'plain')}`);
+  throw new WrongQuestion('words', `invalid ${what} "${text}": ${durationHelp(text, 'plain')}`);
 }
 
-const MOST_NODES = 16;
-const MOST_SERVICES = 300;
+const MAX_NODES = 16;
+const MAX_SERVICES = 300;
 
-/**
- * What can be played in sensible time. Why the cluster is too large, for the person who asked; undefined when it is not.
- */
+/** Returns an error message if the cluster is too large to simulate in reasonable time. */
 function tooLarge({ nodes, services }: ClusterConfig): string | undefined {
-  if (nodes.length > MOST_NODES)
-    return `a simulation takes at most ${MOST_NODES} nodes, and this file has ${nodes.length}`;
-  if (services.length <= MOST_SERVICES) return undefined;
-  return `a simulation takes at most ${MOST_SERVICES} services, and this file has ${services.length}: leave out those that are like others`;
+  if (nodes.length > MAX_NODES)
+    return `a simulation supports at most ${MAX_NODES} nodes, but this file has ${nodes.length}`;
+  if (services.length <= MAX_SERVICES) return undefined;
+  return `a simulation supports at most ${MAX_SERVICES} services, but this file has ${services.length}; omit services that are similar to others`;
 }

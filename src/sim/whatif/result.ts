@@ -1,16 +1,16 @@
-/** What comes of a simulation, as data: for the command line, JSON and pages. Times in ms since the beginning of the first event's clock. */
+/** The result of a simulation, for the CLI, JSON and the web page. Times are in ms on the same clock as the events. */
 import type { Advice } from '#src/conditions/advise.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface Simulated {
   readonly cluster: string;
-  /** It began as the cluster is today; else as it is after a start of all nodes. */
+  /** Whether the simulation began from the cluster's current state, rather than by starting all nodes. */
   readonly asToday: boolean;
-  /** What could not be brought to where it is today, each in one line. */
+  /** One line for each part of the current state that could not be reproduced. */
   readonly notes: readonly string[];
   readonly events: readonly { readonly at: Millis; readonly text: string }[];
   readonly story: readonly StoryLine[];
-  /** In the order of the file. */
+  /** In configuration order. */
   readonly services: readonly ServiceOutcome[];
   readonly nodes: readonly NodeOutcome[];
   readonly todo: readonly Advice[];
@@ -19,37 +19,37 @@ export interface Simulated {
 
 export interface StoryLine {
   readonly at: Millis;
-  /** `event`: what was asked for. `answer`: to an operator's command. Else the name of the cluster's event: `node.fenced`. */
+  /** `event` for an input event, `answer` for a command's result, or a cluster event name such as `node.fenced`. */
   readonly name: string;
   readonly node?: string;
   readonly service?: string;
   readonly text: string;
-  /** How often it was said again later, with the same words but for times. */
+  /** How often the message was repeated later, ignoring numbers. */
   readonly again?: number;
 }
 
 export interface ServiceOutcome {
   readonly id: string;
-  /** Node on which it ran at first and runs in the end; null where it did not, or does not. */
+  /** The service's node at the start and at the end, or null if it was not running. */
   readonly before: string | null;
   readonly after: string | null;
   /** rgmanager's names, as in the status. */
   readonly state: string;
-  /** Sum of the times in which it was down. */
+  /** The total downtime. */
   readonly down: Millis;
-  /** It ran at first, and in the end is down, or was given up as its stop failed: then `after` is where it may still run. */
+  /** The service ran initially and ended up down or failed. After a failed stop, it may still run on `after`. */
   readonly lost: boolean;
-  /** It ran on two nodes at once: a fence device told an untruth. */
+  /** The service ran on two nodes simultaneously because a fence device reported a false result. */
   readonly twice: boolean;
-  /** An instance of a service with instances="all" whose node was down: that is no loss. */
+  /** An instance of a service with instances="all" whose node went down, which is not considered a loss. */
   readonly withNode: boolean;
-  /** Why it is down, in parts of a sentence; empty while it runs, or where it did not run at first. */
+  /** Sentence fragments that explain why the service is down. Empty if it is running or did not run initially. */
   readonly why: readonly string[];
 }
 
 export interface NodeOutcome {
   readonly name: string;
-  /** `member`, `fenced`, `lost` ..., as the others see it. */
+  /** The standing as the other nodes see it, such as `member`, `fenced` or `lost`. */
   readonly standing: string;
   readonly on: boolean;
   readonly why: readonly string[];

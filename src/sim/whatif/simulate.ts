@@ -1,6 +1,6 @@
 /**
- * Plays events on a cluster.xml, and tells what comes of them: the daemons' own code decides, in virtual time. Nothing outside of
- * this process is touched. The same file, state and events give the same result.
+ * Simulates events on a cluster.xml by running the real daemon code in virtual time. Nothing outside this process is
+ * affected. The same file, state and events always give the same result.
  */
 import type { Why } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
@@ -16,22 +16,22 @@ import { type StartTimes, usualTimes } from './usual-times.ts';
 
 export interface Play {
   readonly config: ClusterConfig;
-  /** Status of the real cluster; undefined: all nodes start. */
+  /** The status of the real cluster. If undefined, the simulation begins by starting all nodes. */
   readonly today: Today | undefined;
   readonly events: readonly PlannedEvent[];
   readonly startTimes?: StartTimes;
   readonly bootTime?: Millis | undefined;
 }
 
-const LOOK_MS: Millis = 1_000;
-/** States of services that only an operator ends. */
+const POLL_MS: Millis = 1_000;
+/** Service states that require an operator. */
 const GIVEN_UP: ReadonlySet<string> = new Set(['failed', 'error']);
-/** Standings of nodes for which nothing waits. */
+/** Node standings that block nothing. */
 const RESTING: ReadonlySet<string> = new Set(['member', 'fenced', 'left']);
-/** The cluster has settled when nothing moved for that long, and for the longest wait of its file. */
-const CALM_MS: Millis = 60_000;
-/** Longest time after the last event: what goes on for ever is told as that. */
-const LONGEST_MS: Millis = 900_000;
+/** The cluster has settled when nothing has changed for this long plus the longest configured delay. */
+const SETTLE_MS: Millis = 60_000;
+/** The time limit after the last event, for clusters that never settle. */
+const MAX_DURATION_MS: Millis = 900_000;
 
 export async function simulate({ config, today, events, startTimes, bootTime }: Play): Promise<Simulated> {
   const times = usualTimes(config.services, startTimes ?? new Map());
@@ -55,18 +55,26 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
         asked.push({ at: Math.round(world.now - began), name: 'answer', text: `${text}: ${words}` });
       });
     }
-    await untilCalm(cluster, world.now);
-    const story = [...asked, ...storyOf(cluster.heard, began)].toSorted((a, b) => a.at - b.at);
+    await untilSettled(cluster, world.now);
+    const timeline = [...asked, ...storyOf(cluster.heard, began)].toSorted((a, b) => a.at - b.at);
     const length = Math.round(world.now - began);
     const end = await outcome(cluster, beginning);
-    const told = events.map(({ at, text }) => ({ at, text }));
-    return { cluster: config.name, asToday: today !== undefined, notes, events: told, story, ...end, length };
+    const inputs = events.map(({ at, text }) => ({ at, text }));
+    return {
+      cluster: config.name,
+      asToday: today !== undefined,
+      notes,
+      events: inputs,
+      story: timeline,
+      ...end,
+      length,
+    };
   } finally {
     world.end();
   }
 }
 
-/** State of the cluster after a start of all nodes. */
+/** Returns the state of the cluster after all nodes have started. */
 export async function startedCluster({ config, startTimes }: Omit<Play, 'events'>): Promise<Today> {
   const cluster = createPlayedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
   try {
@@ -77,20 +85,20 @@ export async function startedCluster({ config, startTimes }: Omit<Play, 'events'
   }
 }
 
-async function untilCalm(cluster: PlayedCluster, since: Millis): Promise<void> {
+async function untilSettled(cluster: PlayedCluster, since: Millis): Promise<void> {
   const { world, heard, config } = cluster;
   const { heartbeat, quorum, services } = config;
   const waits = [heartbeat.deadtime, heartbeat.restartHold, quorum.noQuorumGrace];
   const failbacks = services.map(({ failbackDelay, autoFailback }) =>
     autoFailback === 'off' ? 0 : failbackDelay,
   );
-  const calm = CALM_MS + Math.max(...waits, ...failbacks);
-  let looked = heard.length;
+  const calm = SETTLE_MS + Math.max(...waits, ...failbacks);
+  let processed = heard.length;
   let moved = since;
-  while (world.now - moved < calm && world.now - since < LONGEST_MS) {
-    await world.run(LOOK_MS);
-    for (; looked < heard.length; looked += 1) {
-      const one = heard[looked];
+  while (world.now - moved < calm && world.now - since < MAX_DURATION_MS) {
+    await world.run(POLL_MS);
+    for (; processed < heard.length; processed += 1) {
+      const one = heard[processed];
       if (one !== undefined && isNews(one)) moved = one.at;
     }
     const boots = world.hosts.some(({ powered, answers, paused }) => powered && !answers && !paused);
@@ -117,7 +125,7 @@ async function outcome(
   const ask = async (name: string): Promise<readonly string[]> => {
     const found = await whyOf(cluster, name);
     for (const one of found?.next ?? []) todo.set(one.text, one);
-    return found?.because ?? ['no node can tell'];
+    return found?.because ?? ['no node is available to report the cause'];
   };
   const nodes: NodeOutcome[] = [];
   for (const { id, name, powered } of world.hosts) {

@@ -1,6 +1,5 @@
 /**
- * Stand-ins for the agents of a real cluster: they have the deadlines and intervals of the real ones, and what they start is an
- * object of the simulated world.
+ * Stand-ins for the real resource agents. They use the real timeouts and intervals but act on simulated resources.
  */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -10,7 +9,7 @@ import { change, simAgent } from '#src/sim/services.ts';
 
 export interface StandIns {
   readonly registry: AgentRegistry;
-  /** A service has died there: agents that watch their resources notice at once. */
+  /** Reports that a service has died on a node, which agents with a watch detect immediately. */
   died(service: string, node: string): void;
 }
 
@@ -19,7 +18,7 @@ interface Watcher {
   readonly changed: () => void;
 }
 
-/** Time until a watching agent has heard of a death. */
+/** The time until a watching agent detects a failure. */
 const NOTICE_MS: Millis = 100;
 
 export function createStandIns(): StandIns {
@@ -77,7 +76,7 @@ function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
   };
 }
 
-/** Resources of one service may share a name, if their types differ. Their attributes may hold passwords, and are not needed. */
+/** Resources of different types may share a name. Attributes are dropped because they may contain passwords. */
 function named(operation: Operation): Operation {
   const { type, name } = operation.resource;
   return { ...operation, resource: { type, name: `${type}:${name}`, attributes: {} } };

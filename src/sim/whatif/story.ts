@@ -1,10 +1,10 @@
-/** Picks out of all events of all daemons what matters to a person, each once. Pure. */
+/** Builds the timeline by selecting and deduplicating the relevant events from all daemons. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heard } from './cluster.ts';
 import type { StoryLine } from './result.ts';
 
-/** Events of the cluster that tell the story; `service.starting` and the like are told by what comes of them. */
-const TOLD: ReadonlySet<string> = new Set([
+/** The events shown in the timeline. Transitions such as `service.starting` are represented by their results. */
+const SHOWN: ReadonlySet<string> = new Set([
   ...['peer.dead', 'node.fenced', 'node.joined', 'node.left', 'node.held', 'node.reboots', 'node.stays-out'],
   ...['node.reboot-failed', 'node.standby', 'node.online', 'fence.failed', 'fence.isolated', 'fence.waiting'],
   ...['fence.called-off', 'fence.powered-on', 'fence.power-on-failed', 'fence.restoring'],
@@ -23,31 +23,31 @@ const TOLD: ReadonlySet<string> = new Set([
   ...['health.failed', 'health.back', 'watchdog.starving', 'fence.device-failed', 'fence.device-ok'],
 ]);
 
-/** Events by which the cluster moves on: as long as there are any, it has not settled. */
-const MOVES =
+/** Events that indicate progress. The cluster has not settled while they occur. */
+const PROGRESS =
   /^(service\.(?!starting|recovering)|node\.|view\.|fence\.(succeeded|powered-on|called-off|isolated)|quorum\.)/;
 
 export function isNews({ event }: Heard): boolean {
-  return MOVES.test(event.name);
+  return PROGRESS.test(event.name);
 }
 
-/** Time within which several nodes say the same of one thing. */
+/** Reports from several nodes within this window are treated as one event. */
 const ONE_EVENT_MS: Millis = 15_000;
 
-/** `began`: world's time of the beginning. */
+/** `began` is the simulated time at which the timeline starts. */
 export function storyOf(heard: readonly Heard[], began: Millis): readonly StoryLine[] {
   const lines: (StoryLine & { again: number })[] = [];
   const last = new Map<string, { line: StoryLine & { again: number }; at: Millis }>();
   for (const { at, event } of heard) {
     const { name, node, service, message } = event;
-    if (at < began || !TOLD.has(name)) continue;
-    // Who says it, and how long something took, makes no difference.
+    if (at < began || !SHOWN.has(name)) continue;
+    // The reporting node and any durations are ignored when comparing events.
     const about = node ?? service ?? message;
-    const key = isOfAll(name)
+    const key = isReportedByAll(name)
       ? `${name} ${about} ${service ?? ''}`
       : `${name} ${message.replaceAll(/\d+/g, '#')}`;
     const before = last.get(key);
-    const isSame = before !== undefined && (at - before.at < ONE_EVENT_MS || !isOfAll(name));
+    const isSame = before !== undefined && (at - before.at < ONE_EVENT_MS || !isReportedByAll(name));
     if (isSame) {
       if (at - before.at >= ONE_EVENT_MS) before.line.again += 1;
       before.at = at;
@@ -64,14 +64,14 @@ export function storyOf(heard: readonly Heard[], began: Millis): readonly StoryL
     lines.push(line);
     last.set(key, { line, at });
   }
-  // A device that fails a fence is told of there.
+  // A failed fence attempt already reports its device's failure.
   const failed = new Set(lines.flatMap(({ name, node }) => (name === 'fence.failed' ? [node] : [])));
   return lines
     .filter(({ name, node }) => name !== 'fence.device-failed' || !failed.has(node))
     .map(({ again, ...line }) => (again === 0 ? line : { ...line, again }));
 }
 
-/** Every member tells of it, and it may happen again. */
-function isOfAll(name: string): boolean {
+/** Whether every member reports this event, and it can recur. */
+function isReportedByAll(name: string): boolean {
   return /^(peer|node|service|link)\./.test(name);
 }

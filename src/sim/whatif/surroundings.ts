@@ -1,4 +1,4 @@
-/** What the hosts that are played meet outside of the cluster: gateways, networks and the programs of health checks. */
+/** Simulates the environment outside the cluster: gateways, networks and health check programs. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
@@ -6,21 +6,21 @@ import type { Program } from '#src/sim/processes.ts';
 import type { World } from '#src/sim/world-type.ts';
 
 export interface Surroundings {
-  /** Whether packets of that host reach an address outside the cluster: its cables and the switches on the way work. */
+  /** Whether the cables and switches between a host and an external address are working. */
   reaches(by: number, address: string): boolean;
-  /** The cable of a node, or the switch of the link. */
+  /** Sets the state of a node's cable, or of the link's switch if `node` is undefined. */
   setLink(link: number, node: number | undefined, works: boolean): void;
-  /** A ping target; without an address all of them. */
+  /** Sets the state of one ping target, or of all targets if `address` is undefined. */
   setTarget(address: string | undefined, answers: boolean): void;
   setCheck(check: string, node: number | undefined, passes: boolean): void;
-  /** Programs of that host: ping, and those of health checks. */
+  /** The host's ping and health check programs. */
   programs(node: number): readonly (readonly [string, Program])[];
 }
 
 const ANSWER_MS: Millis = 1;
-const PATIENCE_MS: Millis = 1_000;
+const PING_TIMEOUT_MS: Millis = 1_000;
 
-/** `world`: asked only when something happens, as the programs are made before it. */
+/** `world` is a getter because the programs are created before the world. */
 export function createSurroundings(config: ClusterConfig, world: () => World): Surroundings {
   const silent = new Set<string>();
   const failing = new Set<string>();
@@ -42,7 +42,7 @@ export function createSurroundings(config: ClusterConfig, world: () => World): S
     return world().host(owner.id).answers && world().network.passes(by, owner.id, owner.link);
   }
 
-  /** Carrier as the kernel shows it: health checks read it there. */
+  /** Updates the carrier state in sysfs, where health checks read it. */
   function show(host: SimHost, check: string): void {
     const found = config.health.find(({ name, kind }) => name === check && kind === 'carrier');
     if (found === undefined) return;
@@ -79,16 +79,16 @@ export function createSurroundings(config: ClusterConfig, world: () => World): S
       const ping: Program = (run) => {
         const is =
           answers(node, run.command.args.at(-1) ?? '') && !isFailing(node, run.command.args.at(-1) ?? '');
-        run.after(is ? ANSWER_MS : PATIENCE_MS, () => run.exit(is ? 0 : 1));
+        run.after(is ? ANSWER_MS : PING_TIMEOUT_MS, () => run.exit(is ? 0 : 1));
       };
       const scripts = config.health.filter(({ kind }) => kind === 'script');
-      const look =
+      const checkProgram =
         (check: string): Program =>
         (run) => {
           const fails = failing.has(`${node} ${check}`);
-          run.after(ANSWER_MS, () => run.exit(fails ? 1 : 0, '', fails ? 'it fails, as was asked for' : ''));
+          run.after(ANSWER_MS, () => run.exit(fails ? 1 : 0, '', fails ? 'simulated failure' : ''));
         };
-      return [['ping', ping], ...scripts.map(({ name, target }) => [target, look(name)] as const)];
+      return [['ping', ping], ...scripts.map(({ name, target }) => [target, checkProgram(name)] as const)];
     },
   };
 
@@ -100,9 +100,9 @@ export function createSurroundings(config: ClusterConfig, world: () => World): S
 }
 
 /**
- * Which network leads to an address. cluster.xml has no netmasks, so a gateway or fence device counts as being on the link
- * whose nodes have the most alike addresses, if they share half of it; else on a network of its own, which is never cut.
- * Index of the link; undefined for an address of another network. Pure.
+ * Returns the index of the link that leads to an address. cluster.xml has no netmasks, so a gateway or fence device is
+ * assigned to the link with the longest common prefix, provided that it covers half of the address. Otherwise the
+ * result is undefined, and the address is on a separate network that is never cut.
  */
 export function linkTo(address: string, { nodes }: Pick<ClusterConfig, 'nodes'>): number | undefined {
   const wanted = bits(address);
@@ -123,7 +123,7 @@ function common(a: string, b: string | undefined): number {
   return count;
 }
 
-/** The address as zeros and ones; undefined for a name. */
+/** Returns the address as a bit string, or undefined for a host name. */
 function bits(address: string): string | undefined {
   const parts = address.split('.');
   if (parts.length === 4 && parts.every((part) => /^\d{1,3}$/.test(part)))

@@ -1,27 +1,27 @@
-/** Brings a cluster that is played to where the real one is today, by its status: which service runs where, who is away, what operators said. */
+/** Reproduces the real cluster's status in a simulated one: service placement, offline nodes and directives. */
 import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { PlayedCluster } from './cluster.ts';
 
-/** What counts of a status document. */
+/** The relevant parts of a status document. */
 export type Today = Pick<StatusDocument, 'nodes' | 'services' | 'locked' | 'maintenance'>;
 
 type Daemon = NonNullable<SimHost['daemon']>;
 
-const LOOK_MS: Millis = 1_000;
-/** Longest time of the world until everything stands still. */
-const PATIENCE_MS: Millis = 600_000;
-/** Nothing has changed for so long: the cluster is as it will be. */
-const CALM_MS: Millis = 3_000;
+const POLL_MS: Millis = 1_000;
+/** The maximum simulated time to wait for the cluster to settle. */
+const SETTLE_TIMEOUT_MS: Millis = 600_000;
+/** The cluster has settled when nothing has changed for this long. */
+const SETTLE_MS: Millis = 3_000;
 const COMMAND_MS: Millis = 120_000;
 
-/** States in which a service rests. */
+/** Stable service states. */
 const AT_REST: ReadonlySet<string> = new Set(['started', 'disabled', 'stopped', 'failed', 'error']);
 const RUNS: ReadonlySet<string> = new Set(['started', 'migrating', 'starting', 'recovering', 'stopping']);
 
-/** Boots all nodes and lets the cluster settle. Resolves with what is different from today, each in one line. */
+/** Boots all nodes and lets the cluster settle. Resolves with one line for each difference from the real status. */
 export async function bringUp(cluster: PlayedCluster, today: Today | undefined): Promise<readonly string[]> {
   const { world, config, place } = cluster;
   world.powerOnAll();
@@ -35,19 +35,19 @@ export async function bringUp(cluster: PlayedCluster, today: Today | undefined):
   }
   await settle(cluster);
   if (today === undefined) return [];
-  await sendAway(cluster, today);
+  await takeNodesOffline(cluster, today);
   for (const { name, standby } of today.nodes)
     if (standby !== undefined && idOf(name) !== undefined) await restrict(cluster, 'standby', name);
-  await command(cluster, known);
+  await restoreServices(cluster, known);
   await settle(cluster);
   for (const { id, frozen } of today.services)
-    if (frozen && isKnown(cluster, id)) await say(cluster, 'freeze', id);
+    if (frozen && isKnown(cluster, id)) await serviceCommand(cluster, 'freeze', id);
   if (today.locked !== undefined) await restrict(cluster, 'lock');
   if (today.maintenance !== undefined) await restrict(cluster, 'maintenance-on');
   return differences(cluster, known);
 }
 
-/** A daemon that is in a view, its coordinator's if possible. */
+/** Returns a running daemon, preferring the coordinator and then any member of a view. */
 export function speaker({ world }: PlayedCluster): Daemon | undefined {
   const able = world.hosts.filter(({ still, daemon }) => !still && daemon !== undefined);
   const inView = able.filter(({ daemon }) => daemon?.activeView !== undefined);
@@ -55,7 +55,7 @@ export function speaker({ world }: PlayedCluster): Daemon | undefined {
   return (first ?? inView[0] ?? able[0])?.daemon;
 }
 
-/** Lets time pass until the promise of a daemon has settled, or not much longer than it should. */
+/** Advances time until a daemon's promise resolves or COMMAND_MS has elapsed. */
 export async function awaited<T>({ world }: PlayedCluster, promise: Promise<T>): Promise<T | undefined> {
   const answers: T[] = [];
   promise.then(
@@ -63,15 +63,15 @@ export async function awaited<T>({ world }: PlayedCluster, promise: Promise<T>):
     () => {},
   );
   for (let end = world.now + COMMAND_MS; answers.length === 0 && world.now < end; )
-    await world.run(LOOK_MS / 10);
+    await world.run(POLL_MS / 10);
   return answers[0];
 }
 
 async function settle(cluster: PlayedCluster): Promise<void> {
   const { world, heard } = cluster;
-  const end = world.now + PATIENCE_MS;
-  do await world.run(LOOK_MS);
-  while (world.now < end && !(world.now - (heard.at(-1)?.at ?? 0) >= CALM_MS && isAtRest(cluster)));
+  const end = world.now + SETTLE_TIMEOUT_MS;
+  do await world.run(POLL_MS);
+  while (world.now < end && !(world.now - (heard.at(-1)?.at ?? 0) >= SETTLE_MS && isAtRest(cluster)));
 }
 
 function isAtRest(cluster: PlayedCluster): boolean {
@@ -81,8 +81,8 @@ function isAtRest(cluster: PlayedCluster): boolean {
   return status.services.every(({ state }) => AT_REST.has(state));
 }
 
-/** Nodes that are no members today have left, or are off. */
-async function sendAway(cluster: PlayedCluster, { nodes }: Today): Promise<void> {
+/** Stops or powers off the nodes that are not members of the real cluster. */
+async function takeNodesOffline(cluster: PlayedCluster, { nodes }: Today): Promise<void> {
   const { world, power } = cluster;
   let changed = false;
   for (const { name, standing } of nodes) {
@@ -98,19 +98,22 @@ async function sendAway(cluster: PlayedCluster, { nodes }: Today): Promise<void>
   await settle(cluster);
 }
 
-async function command(cluster: PlayedCluster, known: ReadonlyMap<string, ServiceStatus>): Promise<void> {
+async function restoreServices(
+  cluster: PlayedCluster,
+  known: ReadonlyMap<string, ServiceStatus>,
+): Promise<void> {
   for (const { id, state, owner } of speaker(cluster)?.status().services ?? []) {
     const service = known.get(id);
     if (service === undefined) continue;
     const isUp = RUNS.has(service.state);
     if (isUp && (state !== 'started' || owner !== service.owner))
-      await say(cluster, state === 'started' ? 'relocate' : 'enable', id, service.owner);
+      await serviceCommand(cluster, state === 'started' ? 'relocate' : 'enable', id, service.owner);
     else if (!isUp && state === 'started')
-      await say(cluster, service.state === 'stopped' ? 'stop' : 'disable', id);
+      await serviceCommand(cluster, service.state === 'stopped' ? 'stop' : 'disable', id);
   }
 }
 
-function say(
+function serviceCommand(
   cluster: PlayedCluster,
   verb: ServiceVerb,
   service: string,
@@ -135,11 +138,13 @@ function differences(cluster: PlayedCluster, known: ReadonlyMap<string, ServiceS
   return (speaker(cluster)?.status().services ?? []).flatMap(({ id, state, owner }) => {
     const service = known.get(id);
     if (service === undefined)
-      return [`${id} is not in the cluster today: here it begins ${placeText(state, owner)}`];
+      return [
+        `${id} is not in the running cluster; in the simulation it is initially ${placeText(state, owner)}`,
+      ];
     const isSame = RUNS.has(service.state) ? owner === service.owner : state !== 'started';
     if (isSame) return [];
     return [
-      `${id} is ${placeText(service.state, service.owner)} today: here it begins ${placeText(state, owner)}`,
+      `${id} is currently ${placeText(service.state, service.owner)}, but in the simulation it is initially ${placeText(state, owner)}`,
     ];
   });
 }

@@ -1,24 +1,24 @@
-/** Since when each service is up or down: up means that one node has all of its resources active. */
+/** Tracks the uptime of each service. A service is up when all of its resources are active on one node. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { World } from '#src/sim/world-type.ts';
 
 export interface Uptime {
-  /** Looks at the service again: something of it was started, stopped or lost. */
+  /** Rechecks a service after one of its resources has started, stopped or failed. */
   look(service: string): void;
   lookAtAll(): void;
-  /** Times of the world at which the service went down and came up again after `from`. The last one may still last. */
+  /** The service's outages after `from`, in simulated time. The last one may be ongoing. */
   downtimes(service: string, from: Millis): readonly Downtime[];
-  /** Node that has all of the service; undefined while none has. */
+  /** The node that runs the entire service, if any. */
   where(service: string): number | undefined;
-  /** Services that were active on two nodes at once: only wrong fence devices can bring that about. */
+  /** Services that were active on two nodes simultaneously, which only a faulty fence device can cause. */
   readonly twice: ReadonlySet<string>;
 }
 
 export interface Downtime {
   readonly from: Millis;
-  /** Undefined while it lasts. */
+  /** Undefined while the outage is ongoing. */
   readonly to: Millis | undefined;
 }
 
@@ -27,19 +27,19 @@ const HANDOVER_MS: Millis = 1_000;
 
 export function createUptime({ services }: ClusterConfig, world: () => World): Uptime {
   const sizes = new Map(services.map((service) => [service.id, startOrder(service).length]));
-  /** Changes of each service, oldest first: is it up from then on? */
+  /** The state changes of each service, oldest first. */
   const changes = new Map<string, { at: Millis; up: boolean; migrated: boolean }[]>();
   const twice = new Set<string>();
 
-  /** Nodes that have all of the service. */
+  /** Returns the nodes that run the entire service. */
   function wholeOn(service: string): readonly number[] {
     const size = sizes.get(service) ?? 0;
-    const { hosts, services: played, where: active } = world();
+    const { hosts, services: simulated, where: active } = world();
     const nodes = active(service).filter((id) => hosts.some((host) => host.id === id && !host.paused));
-    return nodes.filter((node) => played.active(service, node).size >= size);
+    return nodes.filter((node) => simulated.active(service, node).size >= size);
   }
 
-  function look(service: string): void {
+  function update(service: string): void {
     const { now } = world();
     const all = changes.get(service) ?? [];
     changes.set(service, all);
@@ -54,8 +54,8 @@ export function createUptime({ services }: ClusterConfig, world: () => World): U
   }
 
   return {
-    look,
-    lookAtAll: () => services.forEach(({ id }) => void look(id)),
+    look: update,
+    lookAtAll: () => services.forEach(({ id }) => void update(id)),
     where: (service) => wholeOn(service)[0],
     twice,
     downtimes(service, from) {

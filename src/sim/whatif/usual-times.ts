@@ -1,9 +1,9 @@
-/** How long things take where nothing is known but their type: assumptions, which `--start-time` and `--boot-time` replace. */
+/** Assumed durations for each resource type. `--start-time` and `--boot-time` override them. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** Time of a start by type of resource; that of a stop is half of it. */
+/** The start time by resource type. A stop takes half as long. */
 const STARTS: Readonly<Record<string, Millis>> = {
   ip: 1_000,
   fs: 1_000,
@@ -32,12 +32,12 @@ const STARTS: Readonly<Record<string, Millis>> = {
 };
 const OTHER_START: Millis = 3_000;
 
-/** From power on to the start of picketd: servers test their memory first. */
+/** The time from power-on until picketd starts, including the server's memory test. */
 export const USUAL_BOOT: Millis = 180_000;
-/** Of a live migration. */
+/** The duration of a live migration. */
 export const USUAL_MIGRATION: Millis = 15_000;
 
-/** Times that the user gave, by id of the service. */
+/** User-supplied start times by service ID. */
 export type StartTimes = ReadonlyMap<string, Millis>;
 
 export interface UsualTimes {
