@@ -1,4 +1,4 @@
-/** Finds peers that must not be members now, because they are being switched off, count as off, or have to stay out. */
+/** Identifies peers that must not be members now because they are being fenced, are recorded as off, or are excluded. */
 
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -9,7 +9,7 @@ import type { Membership } from '#src/membership/membership.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { Member } from '#src/membership/types.ts';
 
-/** Why the peer must not be a member now, in words; undefined when it may be one. */
+/** Returns the reason why the peer must not be a member now, or undefined if it may be one. */
 export function whyBarred(
   peer: Member,
   operators: NodeCommands,
@@ -18,21 +18,21 @@ export function whyBarred(
   loops: Pick<LoopGuard, 'bars'>,
   as?: 'led',
 ): string | undefined {
-  if (operators.bars(peer)) return 'its fence was asked for';
+  if (operators.bars(peer)) return 'fencing it was requested';
   if (asCoordinator?.fences.shooting(peer.id)) return 'it is being fenced right now';
-  // A peer that booted while the shot was on its way still counts as heard, and would be lost again.
+  // A peer that booted while the power-off command was in flight still appears alive, and would be lost again.
   const offFor = asCoordinator?.fences.offFor(peer.id);
   if (offFor !== undefined && (membership.peer(peer.id)?.silentFor ?? Infinity) >= offFor)
-    return 'nothing was heard of it since it was off';
+    return 'no heartbeat has been received from it since it was powered off';
   const { ledger, activeView, isCoordinator } = membership.agreement;
   if (countsAsOff(ledger, peer)) return 'this incarnation is recorded as off';
   const loop = loops.bars(peer.id);
   if (loop !== undefined) return loop;
   if (activeView === undefined) return undefined;
   const isOut = isAwaitingTimeout(ledger, peer.id) || isFencedByTimeout(ledger, peer);
-  // The coordinator lets such a peer in by a proposal of its own, as the others would not follow one of that peer.
-  if (isCoordinator) return isOut && as === 'led' ? 'this node lets it in' : undefined;
+  // The coordinator admits such a peer with its own proposal, because the other nodes would reject the peer's.
+  if (isCoordinator) return isOut && as === 'led' ? 'this node is admitting it' : undefined;
   if (!isOut && !isBeingFenced(ledger, peer.id)) return undefined;
   const coordinator = membership.peer(activeView.epoch.proposer)?.state;
-  return isHeard(coordinator) ? 'the coordinator has it fenced, or lets it in' : undefined;
+  return isHeard(coordinator) ? 'the coordinator will either fence it or admit it' : undefined;
 }

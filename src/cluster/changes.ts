@@ -1,8 +1,8 @@
-/** Lets all that waits for something in the ledger look again when it has changed. */
+/** Wakes up code that waits for a change in the ledger. */
 import type { Clock, Millis } from '#src/host/ports.ts';
 
 export interface Changes {
-  /** Resolves at the next `wake`, at the latest after `longest` ms: what is waited for may also end by time. */
+  /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */
   next(longest: Millis): Promise<void>;
   wake(): void;
 }
@@ -12,17 +12,17 @@ export function createChanges(clock: Clock): Changes {
   return {
     next(longest) {
       const { promise, resolve } = Promise.withResolvers<void>();
-      const look = (): void => {
+      const wakeUp = (): void => {
         cancel();
-        waiting.delete(look);
+        waiting.delete(wakeUp);
         resolve();
       };
-      const cancel = clock.after(longest, look);
-      waiting.add(look);
+      const cancel = clock.after(longest, wakeUp);
+      waiting.add(wakeUp);
       return promise;
     },
     wake() {
-      for (const look of [...waiting]) look();
+      for (const wakeUp of [...waiting]) wakeUp();
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Carries orders, reports and operators' commands between the coordinator and the members, this node included. */
+/** Transports requests, reports and operator commands between the coordinator and the members, including this node. */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import {
@@ -28,28 +28,28 @@ export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'
   readonly self: Member;
   readonly orderExecutor: () => OrderExecutor;
   readonly coordinator: () => Coordinator | undefined;
-  /** Carries out an operator's command that a member has forwarded to this node as coordinator. */
+  /** Executes an operator command that a member has forwarded to this node as coordinator. */
   readonly command: (name: string, argument: unknown) => Promise<CommandResult>;
-  /** Answers a question that is for this node whether or not it coordinates. */
+  /** Answers a query addressed to this node, whether or not it is the coordinator. */
   readonly answer: (question: MemberQuestion, argument: unknown) => Promise<object>;
   readonly configure: (from: Member, request: Extract<Request, { type: 'configure' }>) => Promise<object>;
-  /** Fences a lost node for a coordinator that can't do it itself; see FenceHelper. */
+  /** Fences a lost node on behalf of a coordinator that cannot do so; see FenceHelper. */
   readonly fence: (from: Member, order: FenceOrder) => Promise<Reply>;
-  /** Takes a member's report on the progress of a migration, as running-migrations.ts writes it. */
+  /** Handles a member's migration progress report, in the format of running-migrations.ts. */
   readonly progressed?: (key: string, text: string) => void;
-  /** Takes a member's report that it has kept the definition of a guest; only as coordinator. */
+  /** Handles a member's report that it has stored a guest definition. Coordinator only. */
   readonly guestTold?: (key: string, text: string) => void;
-  /** Takes a member's report that somebody there joins or leaves a lockspace; only as coordinator. */
+  /** Handles a member's report that a lockspace is being joined or left there. Coordinator only. */
   readonly lockspacesTold?: () => void;
   readonly deadtime: () => Millis;
 }
 
-/** Longest wait for the answer to an order, which ends earlier: the member keeps its agents' deadlines. */
-const LONGEST_ORDER_MS: Millis = 60 * 60_000;
+/** Upper bound on the wait for a reply. Commands finish earlier, because the member enforces its agents' timeouts. */
+const COMMAND_TIMEOUT_MS: Millis = 60 * 60_000;
 export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   const { self } = deps;
 
-  function takeReport(from: Member, { epoch, service, resource, reason, partial }: ReportRequest): Reply {
+  function handleReport(from: Member, { epoch, service, resource, reason, partial }: ReportRequest): Reply {
     if (isProgressKey(service)) {
       deps.progressed?.(service, reason);
       return { type: 'done' };
@@ -80,8 +80,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         services.apply(service, { type: 'parts', node: from.id, partial });
       return { type: 'done' };
     }
-    const words = resource === '' ? reason : `${resource}: ${reason}`;
-    services.apply(service, { type: 'resource-failed', node: from.id, reason: words });
+    const message = resource === '' ? reason : `${resource}: ${reason}`;
+    services.apply(service, { type: 'resource-failed', node: from.id, reason: message });
     services.evaluate();
     return { type: 'done' };
   }
@@ -104,17 +104,17 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     return includesMember(deps.membership().agreement.activeView?.members ?? [], from);
   }
 
-  async function carryOut(command: string, argument: string): Promise<object> {
+  async function execute(command: string, argument: string): Promise<object> {
     if (isMemberQuestion(command)) return deps.answer(command, JSON.parse(argument));
     if (deps.coordinator() === undefined) return result('AGAIN', 'the coordinator changed; try again');
-    // Only members hold the key, and they forward what their own control API has checked.
+    // Only members hold the key, and they forward only commands that their own control API has validated.
     return deps.command(command, JSON.parse(argument));
   }
 
   return {
     async order(view, node, service, operation, target) {
       const member = view.members.find((one) => one.id === node);
-      if (member === undefined) return { kind: 'unknown', reason: `node ${node} is no member` };
+      if (member === undefined) return { kind: 'unknown', reason: `node ${node} is not a member` };
       // The first release closes the session when it receives an unknown operation.
       if (
         operation === 'pause' &&
@@ -124,37 +124,47 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         return { kind: 'unknown', reason: `node ${node} runs a release that cannot pause guests` };
       await deps.membership().stallCheck.confirmed();
       const { activeView } = deps.membership().agreement;
-      if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view is over' };
-      const going = target === undefined ? {} : { target };
-      // A released member refuses an order that names a version which it is still storing.
-      const order = { type: 'perform', epoch: view.epoch, version: 0, service, operation, ...going } as const;
+      if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };
+      const destination = target === undefined ? {} : { target };
+      // A member running a released version rejects a command that names a version it is still storing.
+      const order = {
+        type: 'perform',
+        epoch: view.epoch,
+        version: 0,
+        service,
+        operation,
+        ...destination,
+      } as const;
       const reply = sameMember(member, self)
         ? await deps.orderExecutor().perform(self, order)
-        : await ask(member, order, LONGEST_ORDER_MS);
+        : await ask(member, order, COMMAND_TIMEOUT_MS);
       if (reply instanceof Error) return { kind: 'unknown', reason: reply.message };
       if (reply.type === 'performed') {
         const { type: _type, epoch: _epoch, ...outcome } = reply;
         return { kind: 'done', ...outcome };
       }
-      return { kind: 'unknown', reason: reply.type === 'refused' ? reply.reason : `answered ${reply.type}` };
+      return {
+        kind: 'unknown',
+        reason: reply.type === 'refused' ? reply.reason : `unexpected reply: ${reply.type}`,
+      };
     },
     async fence(view, node, order, timeout) {
       const member = view.members.find((one) => one.id === node);
-      if (member === undefined) return new Error(`node ${node} is no member`);
+      if (member === undefined) return new Error(`node ${node} is not a member`);
       const over = (): boolean => !sameEpoch(deps.membership().agreement.activeView?.epoch, view.epoch);
       await deps.membership().stallCheck.confirmed();
-      if (over()) return new Error('the view is over');
+      if (over()) return new Error('the view has ended');
       const { version } = deps.membership().agreement;
       const request = { type: 'fence', epoch: view.epoch, version, ...order } as const;
       const reply = await ask(member, request, timeout + deps.deadtime());
       await deps.membership().stallCheck.confirmed();
-      return over() ? new Error('the view is over') : reply;
+      return over() ? new Error('the view has ended') : reply;
     },
     async tell(report) {
       const coordinator = coordinatorMember();
       if (coordinator === undefined) return false;
       const own = sameMember(coordinator, self);
-      const reply = own ? takeReport(self, report) : await ask(coordinator, report, deps.deadtime());
+      const reply = own ? handleReport(self, report) : await ask(coordinator, report, deps.deadtime());
       return !(reply instanceof Error) && reply.type === 'done';
     },
     spread(report) {
@@ -167,15 +177,15 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     async forward(command, argument) {
       const coordinator = coordinatorMember();
       if (coordinator === undefined) {
-        return result('QUORUM', 'this node is in no view yet: see picket status');
+        return result('QUORUM', 'this node has not joined a view yet; see picket status');
       }
       const request = { type: 'forward', command, argument: JSON.stringify(argument) } as const;
       const reply = await ask(coordinator, request, FORWARD_MS);
       if (reply instanceof Error) {
-        return result('AGAIN', `the coordinator could not be asked: ${reply.message}`);
+        return result('AGAIN', `cannot reach the coordinator: ${reply.message}`);
       }
       if (reply.type === 'forwarded') return JSON.parse(reply.result) as CommandResult;
-      return result('AGAIN', `the coordinator answered ${reply.type}; try again`);
+      return result('AGAIN', `unexpected reply from the coordinator (${reply.type}); try again`);
     },
     async ask(to, question, argument, timeout) {
       const request = { type: 'forward', command: question, argument: JSON.stringify(argument) } as const;
@@ -183,7 +193,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     },
     async configure(to, step, argument, timeout) {
       const epoch = deps.membership().agreement.activeView?.epoch;
-      if (epoch === undefined) return new Error('this node is in no view');
+      if (epoch === undefined) return new Error('this node has not joined a view');
       const request = { type: 'configure', epoch, step, argument: JSON.stringify(argument) } as const;
       return readAnswer(await ask(to, request, timeout));
     },
@@ -201,18 +211,18 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         case 'perform':
           return deps.orderExecutor().perform(from, request);
         case 'report':
-          return takeReport(from, request);
+          return handleReport(from, request);
         case 'forward':
-          // This view would store the directive, and the asker, who is in another one, would not have it.
-          if (!isMember(from)) return refuse('this node is in a view without you');
+          // The directive would be stored in this view, and the sender, which is in another view, would not have it.
+          if (!isMember(from)) return refuse("the sender is not a member of this node's view");
           return {
             type: 'forwarded',
-            result: JSON.stringify(await carryOut(request.command, request.argument)),
+            result: JSON.stringify(await execute(request.command, request.argument)),
           };
         case 'fence':
           return deps.fence(from, request);
         case 'configure':
-          if (!isMember(from)) return refuse('this node is in a view without you');
+          if (!isMember(from)) return refuse("the sender is not a member of this node's view");
           return { type: 'forwarded', result: JSON.stringify(await deps.configure(from, request)) };
         default:
           return refuse(`unexpected ${request.type}`);
@@ -228,5 +238,5 @@ function refuse(reason: string): Reply {
 function readAnswer(reply: Reply | Error): unknown {
   if (reply instanceof Error) return reply;
   if (reply.type === 'forwarded') return JSON.parse(reply.result);
-  return new Error(reply.type === 'refused' ? reply.reason : `it answered ${reply.type}`);
+  return new Error(reply.type === 'refused' ? reply.reason : `unexpected reply: ${reply.type}`);
 }

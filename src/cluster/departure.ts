@@ -1,4 +1,4 @@
-/** Leaving the cluster: the services move away, all members record the departure, and only then the node goes. */
+/** Leaving the cluster: the services move away, all members record the departure, and only then the node leaves. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -19,50 +19,50 @@ export interface DepartureDeps
   readonly self: NodeId;
   readonly coordinator: () => Coordinator | undefined;
   readonly local: LocalServices;
-  /** A node that goes on with a lockspace that the others take for left would write beside them. */
+  /** A node must not keep a lockspace that the other nodes believe it has left, or it would write without locks. */
   readonly lockspaces: () => Pick<NodeLockspaces, 'here' | 'has'>;
-  /** Why this node is not to leave after all, as long as it has not. */
+  /** Why this node's departure is canceled, if it has not left yet. */
   readonly recalled?: () => string | undefined;
   readonly quorum: Pick<QuorumController, 'letGo' | 'watchdog'>;
 }
 
 export interface Departure {
   readonly leaving: boolean;
-  /** Leaves the cluster. Resolves with the reason when something could not be stopped (S7): then the node stays. */
+  /** Leaves the cluster. If something cannot be stopped, the node stays and this resolves with the reason (S7). */
   leave(): Promise<string | undefined>;
-  /** Leaves as soon as nothing keeps this node: systemd asks only once. `stays` hears each time why it can't yet. */
+  /** Retries until the node can leave, because systemd asks only once. `stays` receives the reason for each failure. */
   leaveAtLast(stays: (why: string) => void): Promise<void>;
-  /** Whether this node stays for now, and leaves as soon as it can. */
+  /** Whether this node's departure is postponed until it becomes possible. */
   readonly postponed: boolean;
   waits(): readonly Condition[];
   leavers(): ReadonlySet<NodeId>;
-  /** Members that stay for now, and leave as soon as they can. */
+  /** Members whose departure is postponed until it becomes possible. */
   wouldLeave(): ReadonlySet<NodeId>;
-  /** Records, as coordinator, that leavers which own nothing any more have left. Call it when the ledger changed. */
+  /** As coordinator, records the departure of leaving nodes that own nothing. Must be called when the ledger changes. */
   recordLeavers(): void;
 }
 
-/** Time in which an unmount is told to all others. */
+/** Time for an unmount to be reported to all other nodes. */
 const UNMOUNT_MS: Millis = 15_000;
-/** Without an active view for this many deadtimes, nobody is there to hand over to. */
+/** After this many deadtimes without an active view, there is no node to hand over to. */
 const VIEWLESS_DEADTIMES = 3;
 
 export function createDeparture(deps: DepartureDeps): Departure {
   let leaving = false;
-  /** Whether this node tries again until it can leave. */
-  let insists = false;
-  /** Why this node could not leave the last time. */
+  /** Whether this node retries until it can leave. */
+  let keepsRetrying = false;
+  /** Why the last attempt to leave failed. */
   let kept = '';
-  /** Lockspaces that kept it then, though no service here had them. */
+  /** Lockspaces that blocked the last attempt although no service here used them. */
   let foreign: readonly string[] = [];
-  /** Since when nodes are known to be leaving, or to want to; wall-clock ms. */
+  /** When each node was first seen leaving or waiting to leave, in wall-clock ms. */
   const since = new Map<NodeId, Millis>();
 
   function stuck(): readonly Stuck[] {
     return stuckOn(deps.self, deps.membership().agreement.ledger, deps.config());
   }
 
-  /** Stops what runs here, as there is nobody to hand over to and nobody to tell. */
+  /** Stops all local services, because there is no node to hand over to or to notify. */
   async function stopAll(): Promise<string | undefined> {
     for (const { id } of stopWaves(deps.config().services).flat()) {
       if (deps.local.localState(id) === 'stopped') continue;
@@ -78,7 +78,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
   }
 
   async function leaveView(): Promise<string | undefined> {
-    const patience = deps.config().heartbeat.deadtime * VIEWLESS_DEADTIMES;
+    const viewTimeout = deps.config().heartbeat.deadtime * VIEWLESS_DEADTIMES;
     let lastView = deps.clock.now();
     let left: Millis | undefined;
     let stuckSince: Millis | undefined;
@@ -88,14 +88,14 @@ export function createDeparture(deps: DepartureDeps): Departure {
       if (agreement.activeView !== undefined) lastView = deps.clock.now();
       if (hasLeft()) {
         left ??= deps.clock.now();
-        // The record is in force once the coordinator goes on without this node, which its heartbeats tell.
+        // The record is committed once the coordinator continues without this node, as its heartbeats show.
         const alone = deps.coordinator() !== undefined || agreement.activeView === undefined;
         if (alone || deps.clock.now() - left > deps.config().heartbeat.deadtime) return undefined;
       }
       const recalled = deps.recalled?.();
       if (recalled !== undefined && !hasLeft()) return recalled;
-      if (deps.clock.now() - lastView > patience) {
-        deps.log.warn({}, 'no view to leave: stopping what runs here; the others will fence this node');
+      if (deps.clock.now() - lastView > viewTimeout) {
+        deps.log.warn({}, 'no view to leave; stopping local services. The other nodes will fence this node');
         return stopAll();
       }
       deps.coordinator()?.services.evaluate();
@@ -109,12 +109,12 @@ export function createDeparture(deps: DepartureDeps): Departure {
       if (foreign.length === 0) mountedSince = undefined;
       else mountedSince ??= deps.clock.now();
       if (mountedSince !== undefined && deps.clock.now() - mountedSince >= UNMOUNT_MS)
-        return `still mounted here, though no service uses it: ${foreign.join(', ')}; findmnt -t gfs2 shows what to unmount`;
+        return `still mounted here but not used by any service: ${foreign.join(', ')}; findmnt -t gfs2 shows what to unmount`;
       await deps.nextChange();
     }
   }
 
-  /** Lockspaces that something has kept when everything of Picket's had stopped here; empty while that is not so. */
+  /** Lockspaces that remain after all of Picket's services have stopped here. Empty while any service remains. */
   function stillMounted(): readonly string[] {
     const { ledger } = deps.membership().agreement;
     return servicesOn(deps.self, deps.config(), ledger).length > 0 ? [] : deps.lockspaces().here();
@@ -125,16 +125,16 @@ export function createDeparture(deps: DepartureDeps): Departure {
     return foreign.filter((name) => here.includes(name));
   }
 
-  /** Time after which this node knows what the coordinator decided, and the coordinator what this node says. */
+  /** Time for the coordinator's decisions to reach this node, and for this node's state to reach the coordinator. */
   function settling(): Millis {
     return 2 * deps.config().heartbeat.keepalive;
   }
 
-  /** Takes the leave announcement back. True when the coordinator has recorded it already: then it stands. */
+  /** Withdraws the leave announcement. Resolves with true if the departure is already recorded and therefore final. */
   async function tooLate(): Promise<boolean> {
     leaving = false;
     deps.membership().announce('member');
-    // Services that have stopped meanwhile may run here again.
+    // Services that have already stopped may run here again.
     deps.coordinator()?.services.evaluate();
     const end = deps.clock.now() + settling();
     while (deps.clock.now() < end && !hasLeft()) await deps.nextChange();
@@ -152,7 +152,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
   }
 
   function isPostponed(): boolean {
-    return insists && !leaving;
+    return keepsRetrying && !leaving;
   }
 
   function wouldLeave(): ReadonlySet<NodeId> {
@@ -182,7 +182,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     }
   }
 
-  /** Services that no other member could run, as the data here is the only current copy. */
+  /** Services that no other member can run, because this node has the only current copy of their data. */
   function onlyHere(): readonly Stuck[] {
     const { activeView, ledger } = deps.membership().agreement;
     return (activeView?.members.length ?? 1) > 1 ? indispensable(deps.self, ledger, deps.config()) : [];
@@ -197,7 +197,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const stays = deps.membership().agreement.view === undefined ? await stopAll() : await leaveView();
     if (stays !== undefined && !(await tooLate())) return stays;
     leaving = true;
-    // The peer's DRBD takes this word for a proof that the devices here are down.
+    // The peer's DRBD treats this announcement as proof that the devices here are down.
     if (await deps.quorum.letGo()) deps.membership().announce('left');
     await deps.quorum.watchdog?.left();
     return undefined;
@@ -212,13 +212,13 @@ export function createDeparture(deps: DepartureDeps): Departure {
       return isPostponed();
     },
     async leaveAtLast(stays) {
-      insists = true;
+      keepsRetrying = true;
       for (;;) {
         const why = await leave();
         if (why === undefined) return;
         stays(why);
         kept = why;
-        // Where the ledger names no service, a stop has failed that may succeed later.
+        // If the ledger lists no blocking service, a stop has failed and may succeed later.
         if (stuck().length + foreign.length === 0) await pause(deps.clock, deps.config().heartbeat.deadtime);
         while (stuck().length + onlyHere().length + stillForeign().length > 0) await deps.nextChange();
       }
@@ -229,7 +229,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
       const later = wouldLeave();
       return [...since].flatMap(([node, from]) => {
         const isSelf = node === deps.self;
-        // Without a view, what is known of other nodes may be long over.
+        // Without a view, the information about other nodes may be stale.
         if (!isSelf && activeView === undefined) return [];
         const name = isSelf ? 'this node' : deps.nodeName(node);
         const leaver = { node, name, since: from, postponed: later.has(node), why: isSelf ? kept : '' };

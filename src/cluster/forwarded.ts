@@ -26,12 +26,12 @@ export function runForwarded(
   }
   const operation = OPERATIONS.find(({ forward }) => forward === name);
   if (operation === undefined)
-    return Promise.resolve(result('INVAL', `the coordinator does not know "${name}"`));
+    return Promise.resolve(result('INVAL', `the coordinator does not support the command "${name}"`));
   const done = invoke(
     control,
     operation.name,
     operation.toArgs(argument as object),
   ) as Promise<CommandResult>;
-  // Members expect an owner in every result, and that of a push has none.
+  // Members expect an owner in every result, but a push result has none.
   return name === 'config-push' ? done.then((pushed) => ({ ...pushed, owner: null })) : done;
 }

@@ -1,65 +1,65 @@
 /**
- * Signs that a daemon leaves to the next one of the same boot: it lived a moment ago, in a view that may act. Had the
- * peer gone on alone since, it would have needed a deadtime to find this node dead. So a daemon that comes back sooner
- * knows as much as the one before it, and may do what that could have done: fence, and take over.
+ * Timestamps that a daemon leaves for its successor in the same boot, as evidence that it was recently alive in a view
+ * that could act. The peer needs a deadtime to declare this node dead and continue alone. A daemon that restarts sooner
+ * therefore has the same information as its predecessor, and has the same right to fence and take over.
  */
 import type { Cancel, Clock, Files, Millis } from '#src/host/ports.ts';
 
 export interface LifeSignDeps {
   readonly files: Pick<Files, 'read' | 'append' | 'remove'>;
-  /** File of the signs, in the run folder, which a boot empties. */
+  /** The timestamp file. It is in the run directory, which is emptied at boot. */
   readonly path: string;
   readonly boot: string;
-  /** Whether a view is active here that may fence. */
+  /** Whether this node has an active view that may fence. */
   readonly mayAct: () => boolean;
-  /** Silence after which the peer counts this node as dead. */
+  /** Time without heartbeats after which the peer treats this node as dead. */
   readonly silence: () => Millis;
   readonly clock: Clock;
 }
 
 export interface LifeSign {
-  /** Reads what the last daemon left, then begins to leave signs. Never rejects. */
+  /** Reads the previous daemon's timestamp, then starts writing timestamps. Never rejects. */
   start(): Promise<void>;
-  /** ms since the daemon before this one gave its last sign; undefined when this one may not go on from it. */
+  /** Time in ms since the previous daemon's last timestamp; undefined if this daemon may not rely on it. */
   since(): Millis | undefined;
-  /** Call it when the view has changed: the first sign of one that may act leaves at once. */
+  /** Must be called when the view has changed, so that a view that may act is recorded immediately. */
   follow(): void;
   stop(): void;
 }
 
 /**
- * Signs per `silence`. The age of the last one is taken off the time that the next daemon has to come back. A sign
- * costs a tenth of a millisecond of processor time, so a thousandth of a processor at the most.
+ * Timestamps per `silence`. The age of the last one reduces the time that the next daemon has to start. Writing one
+ * takes 0.1 ms of CPU time, which is at most 0.1% of a CPU.
  */
 const PER_SILENCE = 10;
-const MOST_OFTEN: Millis = 100;
-const LEAST_OFTEN: Millis = 1_000;
-/** Lines after which the file is begun again. */
-const MOST_LINES = 1_000;
+const MIN_INTERVAL: Millis = 100;
+const MAX_INTERVAL: Millis = 1_000;
+/** Number of lines after which the file is truncated. */
+const MAX_LINES = 1_000;
 
 export function createLifeSign({ files, path, boot, mayAct, silence, clock }: LifeSignDeps): LifeSign {
-  /** Last sign of the daemon before this one, monotonic ms. */
+  /** The previous daemon's last timestamp, in monotonic ms. */
   let lastSign: Millis | undefined;
   let lines = 0;
   let timer: Cancel = () => {};
   let stopped = false;
   let started = false;
-  /** Whether this node could act at the last sign. */
+  /** Whether this node could act when it last tried to write a timestamp. */
   let acted = false;
 
   async function readLast(): Promise<void> {
     const text = new TextDecoder().decode(await files.read(path));
-    const [its, at] = text.trimEnd().split('\n').at(-1)?.split(' ') ?? [];
+    const [signBoot, at] = text.trimEnd().split('\n').at(-1)?.split(' ') ?? [];
     const away = clock.wall() - Number(at);
-    // A clock that was set back in between proves nothing.
-    if (its === boot && away >= 0 && away < silence()) lastSign = clock.now() - away;
+    // The timestamp proves nothing if the clock has been set back.
+    if (signBoot === boot && away >= 0 && away < silence()) lastSign = clock.now() - away;
   }
 
   async function sign(): Promise<void> {
     acted = mayAct();
     if (!acted) return;
     if (lines === 0) await files.remove(path);
-    lines = (lines + 1) % MOST_LINES;
+    lines = (lines + 1) % MAX_LINES;
     await files.append(path, new TextEncoder().encode(`${boot} ${clock.wall()}\n`), { sync: false });
   }
 
@@ -67,7 +67,7 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
     void sign()
       .catch(() => undefined)
       .then(() => {
-        const pause = Math.min(Math.max(silence() / PER_SILENCE, MOST_OFTEN), LEAST_OFTEN);
+        const pause = Math.min(Math.max(silence() / PER_SILENCE, MIN_INTERVAL), MAX_INTERVAL);
         if (!stopped) timer = clock.after(pause, repeat);
       });
   }

@@ -1,4 +1,4 @@
-/** Makes the ledger of a view that this node forms, with what it knows now of peers, fences and operators. */
+/** Builds the ledger of a view that this node forms, using the current state of peers, fences and operator requests. */
 
 import { type Doubt, findDoubts, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
@@ -13,7 +13,7 @@ import type { NodeParts } from './parts.ts';
 export interface Merged {
   readonly ledger: Ledger;
   readonly doubts: readonly Doubt[];
-  /** Ledger of this node before the others' reports. */
+  /** This node's ledger before the other members' reports were merged. */
   readonly before: Ledger;
 }
 
@@ -65,7 +65,7 @@ export interface MissingInput {
   readonly problem: string;
 }
 
-/** Why the node is left out, in words; undefined when it fell silent, and nothing is known of the cause. Pure. */
+/** Returns why the node is left out, or undefined if its heartbeats stopped for an unknown reason. */
 export function whyLeftOut({
   peer,
   self,
@@ -75,12 +75,14 @@ export function whyLeftOut({
 }: MissingInput): string | undefined {
   if (peer === undefined) return undefined;
   if (peer.links.some(({ half }) => half === true) && !peer.links.some(({ up }) => up))
-    return `the links pass one way only: it is heard, and does not hear ${self}`;
+    return `the links work in one direction only: its heartbeats arrive, but it receives none from ${self}`;
   const unstored = peer.heartbeat?.unstored;
-  if (unstored !== undefined) return `it can't store what the cluster decides: ${unstored}`;
+  if (unstored !== undefined) return `it cannot store the cluster state: ${unstored}`;
   if (!isHeard(peer.state))
     return !sharesHost && (peer.refusedFor ?? Infinity) < (peer.silentFor ?? 0)
-      ? 'its picketd ended without leaving, and its host goes on'
+      ? 'its picketd exited without leaving the cluster, but its host is still running'
       : undefined;
-  return hasSession ? 'heard, but it does not answer in time' : `heard, but no session with it: ${problem}`;
+  return hasSession
+    ? 'its heartbeats arrive, but it does not respond in time'
+    : `its heartbeats arrive, but there is no session with it: ${problem}`;
 }

@@ -1,4 +1,4 @@
-/** Monitors of this node beside its duties: peers, links, health checks, and fence devices that it may need. */
+/** This node's background monitors: peers, links, health checks, and the fence devices that it may need. */
 
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -66,7 +66,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly conditions: NotifierDeps['conditions'];
   readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
-  /** What this node has found wrong with itself: the other members are told. */
+  /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
   readonly strays: NodeStrays;
   readonly events: EventLog;
@@ -78,9 +78,9 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   reloaded(): void;
   follow(): void;
   peerChanged(change: PeerChange): void;
-  /** Call it when something else speaks against services here than before. */
+  /** Must be called when the reasons that prevent services from running here have changed. */
   readinessChanged(): void;
-  /** Standing warnings, without those about fence devices. */
+  /** The current warnings, except those about fence devices. */
   warnings(): readonly Condition[];
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly devices: OwnDevices;
@@ -90,17 +90,17 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly powerUp: Pick<PowerUp, 'waits'>;
   readonly hosts: Pick<HostWatch, 'ask' | 'answering' | 'silent'>;
   readonly liveness: LivenessChecks['of'];
-  /** What is known of the power of nodes that are not heard. */
+  /** The known power state of nodes that send no heartbeats. */
   readonly sight: () => Pick<Sight, 'booting' | 'powered' | 'silent' | 'deaf'>;
   readonly lifeSign: Pick<LifeSign, 'since'>;
-  /** Checks the fence devices of a node that somebody else misses, while there is time. */
+  /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
 }
 
 export function createWatches(deps: WatchesDeps): Watches {
   const { self, config, membership, nodeName, emit, ports } = deps;
   const { clock } = ports;
-  const tell: HealthWatchDeps['tell'] = (report) => deps.rpc().tell(report);
+  const sendReport: HealthWatchDeps['tell'] = (report) => deps.rpc().tell(report);
   const lost = new Set<NodeId>();
   const isNews = createPeerNews(() => config().heartbeat.warntime);
   const tests = createFenceTests({ ...deps, emit, tried: (...found) => devices.tried(...found) });
@@ -126,7 +126,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const deviceFacts = createPublisher({
     key: devicesKey(self),
     epoch,
-    tell,
+    tell: sendReport,
     clock,
     fact() {
       const faults = devices.faults();
@@ -138,7 +138,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const readiness = createPublisher({
     key: readinessKey(self),
     epoch,
-    tell,
+    tell: sendReport,
     clock,
     fact: () => {
       const found = deps.copies.unready();
@@ -162,7 +162,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const links = createLinkWatch({
     self,
     links: () => config().heartbeat.links,
-    // One whose daemon restarts is silent on all of them, and its wait says so.
+    // A peer whose daemon is restarting is down on all links, and its wait already explains that.
     peers: () =>
       membership()
         .peers()
@@ -182,7 +182,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     self,
     ledger,
     epoch,
-    tell,
+    tell: sendReport,
     clock,
     find: deps.ownWarnings,
     findMore: () => {
@@ -203,7 +203,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     config,
     ledger,
     epoch,
-    tell,
+    tell: sendReport,
     unfence: () => unfence.state(),
     redact: deps.redact,
     ports,
@@ -235,7 +235,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     config,
     commands: ports.commands,
     clock,
-    // Of one that left, or was fenced, nobody waits for the power to go.
+    // Nothing waits for the power state of a node that has left or was fenced.
     isMissed: (node) =>
       !isHeard(node) && (epoch() === undefined || nodeRecord(ledger(), node).standing === 'lost'),
   });
@@ -279,7 +279,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     boot: deps.boot,
     clock,
     mayAct() {
-      // With a witness only a watchdog makes the next daemon hurry.
+      // With a witness, the next daemon needs the timestamps only if there is also a watchdog.
       const { quorum, watchdog } = config();
       const isRead = quorum.twoNode || (quorum.witness !== undefined && watchdog !== undefined);
       return isRead && epoch() !== undefined && deps.quorate();
@@ -287,13 +287,13 @@ export function createWatches(deps: WatchesDeps): Watches {
     silence: () => silenceOf(config().heartbeat),
   });
 
-  /** What the other members have found wrong with themselves. */
-  function told(): readonly Condition[] {
+  /** The other members' warnings about themselves. */
+  function peerWarnings(): readonly Condition[] {
     const view = membership().agreement.activeView;
     return toldByOthers({ config: config(), self, view, ledger: ledger() });
   }
 
-  /** Links on which this node hears nobody, whoever sends, and why. */
+  /** Links on which this node cannot receive anything, with the reason. */
   function deafLinks(): ReadonlyMap<number, string> {
     const { unbound } = membership();
     return new Map(
@@ -304,14 +304,14 @@ export function createWatches(deps: WatchesDeps): Watches {
     );
   }
 
-  /** Checks whether a peer could be fenced, while it is only late, or DRBD has lost it. */
+  /** Checks whether a peer could be fenced, as soon as it is late or DRBD has lost it. */
   function checkDevices(peer: NodeId): void {
     const { agreement } = membership();
     const view = agreement.activeView;
     if (view === undefined || membership().held(peer) !== undefined) return;
-    // The coordinator would use the devices, or its successor when it is the one that is late.
+    // The devices would be used by the coordinator, or by its successor if the coordinator is the late node.
     if (!agreement.isCoordinator && view.epoch.proposer !== peer) return;
-    // A BMC has few sessions: of the members only that one keeps any which is the first to propose the next view.
+    // A BMC has few sessions, so only the member that would propose the next view keeps any open.
     const successor = Math.min(...view.members.map(({ id }) => id).filter((id) => id !== peer));
     devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
   }
@@ -323,7 +323,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     liveness.watch(peer);
   }
 
-  /** A device that has just fenced a node works: what stands against it is out of date. */
+  /** A device that has just fenced a node works, so its recorded faults are out of date. */
   function recheckFenced(): void {
     for (const node of config().nodes) {
       const isLost = nodeRecord(ledger(), node.id).standing === 'lost';
@@ -392,7 +392,7 @@ export function createWatches(deps: WatchesDeps): Watches {
         deadtime: config().heartbeat.deadtime,
         wall: clock.wall(),
       }),
-      ...untold(restarts.warnings(), told()),
+      ...untold(restarts.warnings(), peerWarnings()),
       ...notifier.warnings(),
     ],
     sinceOf: own.sinceOf,
@@ -410,7 +410,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     liveness: liveness.of,
     sight() {
       const answers = [...hosts.answering()].map(
-        ([id, address]) => [id, `it answers ping at ${address}`] as const,
+        ([id, address]) => [id, `it replies to ping at ${address}`] as const,
       );
       const powered = new Map([...powerUp.powered(), ...answers]);
       return { booting: powerUp.booting(), powered, silent: hosts.silent(), deaf: deafLinks() };

@@ -1,6 +1,6 @@
 /**
- * `picket doctor` on the daemons' side: every member tells how it and its host are. Any member may be asked. What is
- * wrong with all that is judged by the command line.
+ * The daemon side of `picket doctor`, available on any member. Every member reports its own state and that of its host,
+ * and the command line evaluates the results.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
@@ -34,8 +34,8 @@ export interface NodeDoctor extends HandlersOf<'doctor'> {
   answer(): Promise<MemberLook>;
 }
 
-/** Time for a member's answer: its longest look, HOST_CHECK_MS, and the way. */
-const ANSWER_WITHIN: Millis = 20_000;
+/** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
+const REPLY_TIMEOUT: Millis = 20_000;
 /** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
 const STRAY_SCAN_MS: Millis = 5_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
@@ -47,7 +47,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 
   async function answer(): Promise<MemberLook> {
     const came = clock.wall();
-    // Taken before anything is asked: the questions themselves are no news.
+    // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
     const [host, key, drbd, problems, strays] = await Promise.all([
       node.lookAtHost?.() ?? NO_FACTS,
@@ -58,7 +58,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     ]);
     const started = clock.wall() - (clock.now() - began);
     const isSilent = clock.wall() - came >= HOST_CHECK_MS;
-    const late = `the check of the host took longer than ${HOST_CHECK_MS / 1_000} s: there may be more`;
+    const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
     const silentAreas = [...(host.silentAreas ?? []), 'cluster.xml' as const];
     const hasDrbd = drbd !== undefined && !('missing' in drbd);
     const facts = {
@@ -77,7 +77,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     return (await node.checkHost?.({ text, name: 'cluster.xml' }, deps.config().services)) ?? [];
   }
 
-  /** Would a daemon that starts with the key file as it is now understand the others, and they it? */
+  /** Checks whether a daemon started with the current key file could communicate with the other nodes. */
   async function keyHere(): Promise<KeyFacts> {
     const path = deps.config().heartbeat.auth;
     const keys = await node.rereadKeys?.();
@@ -93,7 +93,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   async function ask(id: NodeId, name: string): Promise<DoctorNode> {
-    const told = (absence: Absence, problem: string): DoctorNode => ({
+    const unavailable = (absence: Absence, problem: string): DoctorNode => ({
       node: name,
       problem,
       absence,
@@ -102,13 +102,14 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     });
     if (id === node.self.id) return { node: name, problem: '', look: await answer(), clock: null };
     const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
-    if (member === undefined) return told('not-member', 'it is no member now');
+    if (member === undefined) return unavailable('not-member', 'it is offline');
     const sent = clock.wall();
-    const reply = await deps.rpc().ask(member, DOCTOR_QUESTION, {}, ANSWER_WITHIN);
+    const reply = await deps.rpc().ask(member, DOCTOR_QUESTION, {}, REPLY_TIMEOUT);
     const back = clock.wall();
-    if (reply instanceof Error) return told('no-response', `it did not answer: ${reply.message}`);
-    // An earlier version takes the question for a command that it does not know.
-    if (!('came' in (reply as object))) return told('too-old', "its version can't tell");
+    if (reply instanceof Error) return unavailable('no-response', `it did not respond: ${reply.message}`);
+    // An older release treats the query as an unknown command.
+    if (!('came' in (reply as object)))
+      return unavailable('too-old', 'its version of Picket does not support this check');
     const look = reply as MemberLook;
     return { node: name, problem: '', look, clock: difference(sent, look, back) };
   }
@@ -125,8 +126,11 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   };
 }
 
-/** As NTP does: the way there and back is known only as a sum, so each may have taken all of it. */
+/** As in NTP, only the round-trip time is known, so either direction may account for all of it. */
 function difference(sent: Millis, { came, left }: MemberLook, back: Millis): ClockDifference {
-  const way = back - sent - (left - came);
-  return { ahead: Math.round((came - sent + (left - back)) / 2), unsure: Math.max(0, Math.round(way / 2)) };
+  const roundTrip = back - sent - (left - came);
+  return {
+    ahead: Math.round((came - sent + (left - back)) / 2),
+    unsure: Math.max(0, Math.round(roundTrip / 2)),
+  };
 }

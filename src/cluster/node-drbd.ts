@@ -16,7 +16,7 @@ import type { Groundworks } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';
 
 /** Longest wait for a fence device that an operator's decision depends on. */
-const READ_WITHIN_MS: Millis = 5_000;
+const POWER_READ_TIMEOUT_MS: Millis = 5_000;
 
 export interface NodeDrbdParts
   extends Pick<
@@ -58,7 +58,7 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     },
     hasPower: async (target) => {
       const signs = [
-        readsOn({ ...ports, log }, target, READ_WITHIN_MS),
+        readsOn({ ...ports, log }, target, POWER_READ_TIMEOUT_MS),
         parts.watches().hosts.ask(target.id),
       ];
       return (await Promise.all(signs)).some((sign) => sign !== undefined);

@@ -37,35 +37,35 @@ export interface NodeLockspacesParts extends Pick<NodeContext, 'config' | 'membe
 }
 
 export interface NodeLockspaces {
-  /** Call it when the configuration, the ledger or the view has changed. */
+  /** Must be called when the configuration, the ledger or the view has changed. */
   follow(): void;
   answer(order: LockspaceOrder): Promise<LockspaceAnswer>;
-  /** Leads them with the coordinator of a view, until that is over. */
+  /** Coordinates the lockspaces until the view ends. */
   lead(coordinator: Pick<Coordinator, 'view' | 'decisionsBlocked'>): void;
   viewEnded(): void;
   /**
-   * As coordinator: resolves when a service that depends on others may be told to start. While its storage is being
-   * recovered a start would only hang in it, and take processor time from the recovery. Undefined when it need not wait.
+   * As coordinator, resolves when a service with dependencies may be started. While its storage is being recovered, a
+   * start would only block and take CPU time from the recovery. Returns undefined if there is no need to wait.
    */
   beforeStart(service: string): Promise<void> | undefined;
-  /** A member says that somebody there joins or leaves. */
+  /** Called when a member reports that a lockspace is being joined or left there. */
   told(): void;
-  /** Lockspaces that this node's kernel has: without the others it may not go on with them. */
+  /** The lockspaces in this node's kernel. The node must not keep using them without the other nodes. */
   here: LockspaceKeeper['names'];
   mayHaveAny: LockspaceKeeper['mayHaveAny'];
   /** As coordinator: whether a member has lockspaces. */
   has: LockspaceRounds['has'];
-  /** For status: what the coordinator of the active view has seen, also on the other members. */
+  /** The lockspace state seen by the coordinator of the active view, for the status on any member. */
   shown(): ShownLockspaces;
   warnings: LockspaceKeeper['warnings'];
   stop(): void;
 }
 
-/** A stop waits until the kernel has ended what it recovers. */
+/** A stop waits until the kernel has finished its current recovery. */
 const ORDER_MS: Millis = 30_000;
-/** Longest time for which a round holds up a start: the service may need nothing of that storage. */
+/** Maximum time that a round delays a start, because the service may not need that storage. */
 const START_WAITS_MS: Millis = 3_000;
-const TELL_AGAIN_MS: Millis = 1_000;
+const RETRY_MS: Millis = 1_000;
 
 export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces {
   const { node, config, nodeName } = parts;
@@ -85,17 +85,17 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
       isNeeded,
       epoch: () => agreement().activeView?.epoch,
       confirmed,
-      changed: () => void tell(),
+      changed: () => void notifyCoordinator(),
     });
-  /** Whether anything in a configuration has a lockspace: it is asked with every change of the ledger. */
+  /** Caches whether a configuration uses lockspaces, because this is checked at every ledger change. */
   const needs = new WeakMap<readonly ServiceConfig[], boolean>();
   let rounds: LockspaceRounds | undefined;
   let share: Share | undefined;
-  /** What was shown last, by the coordinator of that view. */
+  /** The state last published by the coordinator of that view. */
   let shown: ShownLockspaces & { readonly epoch?: Epoch } = NOTHING_SHOWN;
-  /** Who was proven off, and who was not, when the lockspaces were last looked at. */
-  let looked = '';
-  let isTelling = false;
+  /** The nodes that were absent or confirmed off at the last lockspace check. */
+  let lastChecked = '';
+  let isNotifying = false;
   let isOver = false;
 
   function confirmed(): Promise<void> | undefined {
@@ -113,15 +113,15 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
     return node.agents.find(type)?.hasLockspace?.(attributes) === true;
   }
 
-  async function tell(): Promise<void> {
+  async function notifyCoordinator(): Promise<void> {
     const epoch = agreement().activeView?.epoch;
     if (rounds !== undefined) return rounds.look();
-    if (epoch === undefined || isTelling || isOver) return;
-    isTelling = true;
+    if (epoch === undefined || isNotifying || isOver) return;
+    isNotifying = true;
     const report = { type: 'report', epoch, service: LOCKSPACES_KEY, resource: '', reason: '' } as const;
-    const isTold = await parts.rpc().tell(report);
-    isTelling = false;
-    if (!isTold && keeper?.isAwaited() === true) clock.after(TELL_AGAIN_MS, () => void tell());
+    const isDelivered = await parts.rpc().tell(report);
+    isNotifying = false;
+    if (!isDelivered && keeper?.isAwaited() === true) clock.after(RETRY_MS, () => void notifyCoordinator());
   }
 
   function standing(...wanted: readonly string[]): readonly NodeId[] {
@@ -174,8 +174,8 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
     void keeper?.follow();
     if (rounds === undefined || (!isNeeded() && rounds.known().length === 0)) return;
     const now = JSON.stringify([[...absent()], standing('fenced')]);
-    if (now === looked) return;
-    looked = now;
+    if (now === lastChecked) return;
+    lastChecked = now;
     rounds.look();
   }
 
@@ -185,7 +185,7 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
     lead({ view, decisionsBlocked }) {
       rounds?.stop();
       share?.stop();
-      looked = '';
+      lastChecked = '';
       const { epoch } = view;
       share = createShare({
         members: view.members.filter(({ id }) => id !== node.self.id),

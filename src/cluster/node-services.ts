@@ -1,4 +1,4 @@
-/** Services of one node, as its daemon runs them: the engine of src/resources with this node's names and folders. */
+/** A node's local services: the engine in src/resources, configured with this node's names and directories. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -42,7 +42,7 @@ export function createNodeServices(
       ),
     runsOn(service) {
       const { owner = 0, state, after } = serviceEntry(ledger(), service) ?? {};
-      // Without a view, what the stored ledger has about other nodes may be outdated.
+      // Without a view, the stored ledger's information about other nodes may be outdated.
       if (owner !== self.id)
         return owner !== 0 && membership().agreement.activeView !== undefined ? 'another-node' : undefined;
       const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === incarnation.boot;
@@ -57,8 +57,8 @@ export function createNodeServices(
 }
 
 /**
- * Answers orders for the instances (`instances="all"`) of other nodes: they are stopped here, without a look.
- * `isElsewhere`: the service can run only on another node.
+ * Handles commands for other nodes' instances (`instances="all"`) by reporting them as stopped here, without a probe.
+ * `isElsewhere` returns whether the service can run only on another node.
  */
 export function withoutOthersInstances(
   local: LocalServices,

@@ -14,10 +14,10 @@ export interface NodeState {
   readonly coordinator: Coordinator | undefined;
   /** When the node started, monotonic ms. */
   readonly startedAt: Millis;
-  /** When its last view ended, monotonic ms; undefined before the first one has. */
+  /** When its last view ended, in monotonic ms; undefined if none has ended yet. */
   readonly viewEndedAt: Millis | undefined;
   readonly warnings: readonly Condition[];
-  /** Operators' commands that are not done yet. */
+  /** Unfinished operator commands. */
   readonly commands: readonly Condition[];
 }
 
@@ -93,7 +93,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     eventsAfter: node.events.earlier,
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),
-    // Computed only when somebody reads it.
+    // Computed only on access.
     get timing() {
       return timingStatus({
         heartbeat: config.heartbeat,

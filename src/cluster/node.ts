@@ -75,7 +75,7 @@ export class Node implements ClusterControl {
     this.report = parts.report;
   }
 
-  /** Takes over what runs here, then joins. Rejects with HostError when an address can't be bound. */
+  /** Adopts the services running here, then joins. Rejects with HostError if an address cannot be bound. */
   async start(): Promise<void> {
     const { clock, configManager, lockspaces, watches, membership, quorum, local } = this.#parts;
     this.#startedAt = clock.now();
@@ -93,17 +93,17 @@ export class Node implements ClusterControl {
     await this.drbd.start();
   }
 
-  /** Moves the services away and has it recorded that this node left; the reason when it may not. See departure.ts. */
+  /** Moves the services away and records the departure, or resolves with the reason it cannot. See departure.ts. */
   readonly leave: Departure['leave'] = () => this.#parts.departure.leave();
   readonly leaveAtLast: Departure['leaveAtLast'] = (stays) => this.#parts.departure.leaveAtLast(stays);
 
   /**
-   * `systemctl restart picket`: tells the peers, who then wait for this node instead of fencing it. Resolves when the
-   * daemon may end, with `stop`; from now on it begins nothing.
+   * `systemctl restart picket`: notifies the peers, which then wait for this node instead of fencing it. Resolves when the
+   * daemon may call `stop` and exit. No new operation starts after this call.
    */
   readonly restarting = (): Promise<void> => this.#parts.membership.restarting();
 
-  /** Ends at once: no service is touched, nobody is told. */
+  /** Stops immediately, without touching any service or notifying any peer. */
   async stop(): Promise<void> {
     const { lockspaces, watches, configManager, quorum, membership, local } = this.#parts;
     this.drbd.stop();
@@ -118,12 +118,12 @@ export class Node implements ClusterControl {
     await local.close();
   }
 
-  /** The view in which this node may obey and, as its proposer, order; undefined while there is none. */
+  /** The view in which this node executes commands and, as its proposer, issues them; undefined if there is none. */
   get activeView(): View | undefined {
     return this.#parts.membership.agreement.activeView;
   }
 
-  /** A standing warning for status; undefined ends it. */
+  /** Sets a persistent warning for the status. Undefined clears it. */
   warn(about: string, warning: Condition | undefined): void {
     if (warning === undefined) this.#warnings.delete(about);
     else this.#warnings.set(about, warning);
@@ -160,7 +160,7 @@ export class Node implements ClusterControl {
       name,
     );
   readonly restrict: ClusterControl['restrict'] = (command) => this.#parts.directives.say(command);
-  /** Records that the reboot that was asked for can't be, as this node could not leave. */
+  /** Records that the requested reboot failed because this node could not leave. */
   readonly notRebooted = (why: string): Promise<void> => this.#parts.directives.reboots.stays(why);
   readonly fence: ClusterControl['fence'] = (command) => this.#parts.operators.fence(command);
   readonly fenceTest: ClusterControl['fenceTest'] = (command) => this.#parts.watches.tests.run(command);
@@ -260,7 +260,7 @@ export class Node implements ClusterControl {
     this.#leaversChanged();
   }
 
-  /** A node that is leaving, or back, changes where services may run. */
+  /** A node that is leaving or has returned changes where services may run. */
   #leaversChanged(): void {
     this.#coordinator?.services.evaluate();
     this.#parts.departure.recordLeavers();

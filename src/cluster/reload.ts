@@ -1,4 +1,4 @@
-/** Maintenance of a running daemon: new settings, new keys, a restart of the daemon itself. */
+/** Maintenance of a running daemon: reloading the configuration and keys, and restarting the daemon. */
 
 import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/commands.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
@@ -16,7 +16,7 @@ export interface MaintenanceDeps extends Pick<NodeContext, 'nodeName' | 'members
 }
 
 export interface Maintenance {
-  /** Puts the file (as `picket config push` does) and the keys in force, or neither. `wait`: until services follow. */
+  /** Applies both the file (like `picket config push`) and the keys, or neither. `wait` waits for service updates. */
   reload(wait?: boolean): Promise<ReloadResult>;
   restart(): RestartResult;
 }
@@ -35,7 +35,7 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
     problems,
   });
 
-  /** Result of the push, or that this node uses the version already: an older coordinator always waits. */
+  /** Resolves with the push result, or as soon as this node uses the version, as an older coordinator always waits. */
   async function decided(
     next: Configuration,
     problems: readonly string[],
@@ -47,7 +47,7 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
     });
     while (done === undefined && configManager.localConfig.current.digest !== next.digest)
       await Promise.race([pushed, nextChange()]);
-    const message = `${nameOf(next)} is in force; picket status tells what does not follow yet`;
+    const message = `${nameOf(next)} is active; picket status shows any pending service updates`;
     return done ?? { ok: true, message, problems };
   }
 
@@ -55,14 +55,17 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
     async reload(wait = true) {
       const { configuration: next, problems } = await configManager.localConfig.reread();
       if (next === undefined) {
-        return refuse('cluster.xml has errors; the configuration in use stays', problems);
+        return refuse('cluster.xml has errors; the active configuration is unchanged', problems);
       }
       const nextKeys = (await node.rereadKeys?.()) ?? keys;
       if ('problem' in nextKeys) {
-        return refuse('the key file cannot be used; configuration and keys in use stay', [nextKeys.problem]);
+        return refuse('the key file is unusable; the active configuration and keys are unchanged', [
+          nextKeys.problem,
+        ]);
       }
       const unsafe = keyObjections(nextKeys);
-      if (unsafe.length > 0) return refuse('these keys would cut nodes off; the keys in use stay', unsafe);
+      if (unsafe.length > 0)
+        return refuse('these keys would cut off other nodes; the active keys are unchanged', unsafe);
       const { digest, text } = next;
       if (digest !== configManager.localConfig.current.digest) {
         const push = configManager.apply({ text, who: node.self.name, why: 'reload' });
@@ -79,9 +82,9 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
     restart() {
       if (leaving()) return { ok: false, message: `${node.self.name} is leaving the cluster` };
       if (node.restart === undefined)
-        return { ok: false, message: 'this daemon can be restarted only from outside' };
+        return { ok: false, message: 'this daemon cannot restart itself and must be restarted externally' };
       node.restart();
-      return { ok: true, message: `picketd on ${node.self.name} restarts; what runs goes on` };
+      return { ok: true, message: `picketd on ${node.self.name} is restarting; services keep running` };
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Creates the parts of a coordinator for one view: for services and fences, operators' commands, and configuration. */
+/** Creates the coordinator's parts for one view: services and fencing, operator commands, and configuration. */
 
 import { type CommandDispatcher, createCommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import {
@@ -47,7 +47,7 @@ export function coordinate(
   const confirmed = (): Promise<void> | undefined => membership.stallCheck.confirmed();
   const commands = confirmedCommands(ports.commands, confirmed);
   const fencerPorts = { ...ports, commands, confirmed, log, catalog };
-  /** Adds the checks of a report that the target is off. The current ledger is used, as a fence itself can discredit a device. */
+  /** Adds checks for a report that the target is off. They use the current ledger, as a fence can discredit a device. */
   const withEvidence = (request: FenceRequest): FenceRequest => ({
     ...request,
     liveness: parts.watches.liveness(request.target.id),
@@ -79,7 +79,7 @@ export function coordinate(
     agents: parts.node.agents,
     submit,
     perform: async (node, service, operation, target) => {
-      // Resources that the service needs may not be free yet, also when it is started again in its place.
+      // The service's resources may not have been released yet, even for a restart in place.
       if (operation === 'start') await configCoordinator.cleared(service);
       const recovery = operation === 'start' ? parts.lockspaces.beforeStart(service) : undefined;
       if (recovery !== undefined) await recovery;
@@ -88,7 +88,7 @@ export function coordinate(
     saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),
     startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
     powerOn: (request, method) =>
-      // A node that is recorded as fenced gets its power back, whatever becomes of the view.
+      // A node that is recorded as fenced is powered on again even if the view ends.
       powerOnOnce(request, method, fencerPorts, new AbortController().signal),
     readBmcTimer: parts.node.readBmcTimer ?? bmcTimerReader(fencerPorts),
     agentsGone: parts.fences.agentsGone,
@@ -119,7 +119,7 @@ export function coordinate(
   };
 }
 
-/** Held nodes, in the order of cluster.xml; this node too, while its own daemon is about to restart. */
+/** Returns the held nodes in cluster.xml order, including this node if its own daemon is about to restart. */
 function heldNodes(config: ClusterConfig, self: NodeId, membership: Membership): readonly NodeId[] {
   const { ledger } = membership.agreement;
   const ids = config.nodes.map(({ id }) => id);

@@ -125,7 +125,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       unanswered: isUnanswered,
       barred: (peer, as) =>
         whyBarred(peer, operators, hooks.coordinator(), membership, watches.loops, as) ??
-        (isUnanswered(peer) ? 'its watchdog is to reset it' : undefined),
+        (isUnanswered(peer) ? 'waiting for its watchdog to reset it' : undefined),
     },
   });
   const rpc = createClusterRpc({

@@ -1,4 +1,4 @@
-/** What the page shows of one service or node when it is clicked: `picket why`, where it could run, and what can be done. */
+/** The details panel of a service or node: the output of `picket why`, the eligible nodes, and the available actions. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
@@ -9,7 +9,7 @@ import { clockTime, since } from '#src/views/times.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
 import { wordsOf } from '#src/views/web/words.ts';
 
-/** `known`: the last status. Rejects with ControlError when nothing has that name, or picketd does not answer. */
+/** `known` is the latest status. Rejects with ControlError if the name is unknown or picketd does not respond. */
 export async function lookAbout(
   client: ControlClient,
   name: string,
@@ -24,7 +24,7 @@ export async function lookAbout(
   ]);
   const about: AboutView = {
     name,
-    ...(answer === undefined ? { is: '', because: '', next: [], known: [] } : words(answer, status.at)),
+    ...(answer === undefined ? { is: '', because: '', next: [], known: [] } : describeWhy(answer, status.at)),
     rules: places?.rules ?? [],
     places: (places?.nodes ?? []).map(({ node: place, eligible, owner, reasons }) => ({
       node: owner ? `${place} (owner)` : place,
@@ -39,7 +39,7 @@ export async function lookAbout(
   return mapTexts(about, oneLine);
 }
 
-function words(
+function describeWhy(
   { is, since: from, because, next, known }: Why,
   now: number,
 ): Pick<AboutView, 'is' | 'because' | 'next' | 'known'> {
@@ -56,7 +56,7 @@ function choice(label: string, ...args: readonly string[]): ChoiceView {
   return { label, line: commandLine(step), words: step.command };
 }
 
-/** Only what makes sense as the service is now. */
+/** Offers only the actions that apply in the service's current state. */
 function serviceChoices(
   { id, state, frozen, owner, partial }: ServiceStatus,
   places: Explanation | undefined,
@@ -94,7 +94,7 @@ function nodeChoices(
       : [choice('Online', 'online', name)]),
     ...(fencing === undefined ? [] : [choice('Test fencing', 'fence', name, '--test')]),
     choice('Fence and reboot', 'fence', name),
-    choice('Fence, leave off', 'fence', name, '--off'),
+    choice('Fence and leave off', 'fence', name, '--off'),
     ...(standing === 'lost' || view === null ? [choice('Confirm down', 'confirm-down', name)] : []),
   ];
 }

@@ -1,28 +1,28 @@
 /**
- * Who may see the page: a link has a token, of which only the hash is kept, with what it allows and until when. So whoever
- * reads the file gets in nowhere.
+ * Access control for the page. Each link contains a token, which is stored only as a hash, together with its permission
+ * and expiry time. Reading the file therefore does not grant access.
  */
 import { createHash } from 'node:crypto';
 import type { Host, Millis } from '#src/host/ports.ts';
 
-/** `look`: see everything. `command`: also give commands. */
+/** `look` is read-only access. `command` also allows running commands. */
 export type Right = 'look' | 'command';
 
 export interface Pass {
   readonly right: Right;
-  /** User who asked for the link: commands are recorded under this name. */
+  /** The user who requested the link. Commands are recorded under this name. */
   readonly who: string;
-  /** Wall-clock ms: what is stored has to hold over a restart, and an hour more or less does no harm. */
+  /** Wall-clock ms, because the expiry must survive a restart. A clock error of an hour is harmless here. */
   readonly expires: Millis;
 }
 
 export interface Access {
-  /** Name of the cookie: this node's own, as a browser gives all ports of a host the same cookies. */
+  /** The cookie name is unique to this node, because a browser shares cookies among all ports of a host. */
   readonly cookie: string;
-  /** Makes a token. Rejects with HostError when it can't be stored. */
+  /** Creates a token. Rejects with HostError if it cannot be stored. */
   grant(right: Right, who: string, length: Millis): Promise<{ readonly token: string; readonly pass: Pass }>;
   check(token: string): Pass | undefined;
-  /** Makes all tokens void. Rejects with HostError. */
+  /** Revokes all tokens. Rejects with HostError. */
   revoke(): Promise<void>;
   inUse(): boolean;
 }
@@ -35,20 +35,20 @@ interface Stored {
 export type AccessPorts = Pick<Host, 'clock' | 'random' | 'files' | 'log'>;
 
 const TOKEN_BYTES = 32;
-/** More links than anybody needs; the oldest make room. */
-const MOST = 200;
+/** Maximum number of links. The oldest are evicted first. */
+const MAX_LINKS = 200;
 
-/** Goes on from the file at `path`. Rejects with HostError when it can't be read. */
+/** Loads the links from the file at `path`. Rejects with HostError if it is unreadable. */
 export async function openAccess(path: string, { files, random, clock, log }: AccessPorts): Promise<Access> {
   const found = await files.read(path);
   const stored = found && parse(found);
   if (found !== undefined && stored === undefined)
-    log.warn({ path }, 'the file of links is damaged: earlier links are void, new ones work');
+    log.warn({ path }, 'the links file is damaged; existing links are invalid, but new links will work');
   const cookie = stored?.cookie ?? `picket-${hex(random.bytes(4))}`;
   const passes = new Map(Object.entries(stored?.passes ?? {}));
-  const isGood = ({ expires }: Pass): boolean => expires > clock.wall();
+  const isValid = ({ expires }: Pass): boolean => expires > clock.wall();
   const store = async (): Promise<void> => {
-    for (const [hash, pass] of passes) if (!isGood(pass) || passes.size > MOST) passes.delete(hash);
+    for (const [hash, pass] of passes) if (!isValid(pass) || passes.size > MAX_LINKS) passes.delete(hash);
     const text = JSON.stringify({ cookie, passes: Object.fromEntries(passes) } satisfies Stored);
     await files.writeDurably(path, new TextEncoder().encode(text), 0o600);
   };
@@ -63,13 +63,13 @@ export async function openAccess(path: string, { files, random, clock, log }: Ac
     },
     check(token) {
       const pass = passes.get(hashOf(token));
-      return pass !== undefined && isGood(pass) ? pass : undefined;
+      return pass !== undefined && isValid(pass) ? pass : undefined;
     },
     async revoke() {
       passes.clear();
       await store();
     },
-    inUse: () => [...passes.values()].some(isGood),
+    inUse: () => [...passes.values()].some(isValid),
   };
 }
 

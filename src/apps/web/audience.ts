@@ -1,4 +1,4 @@
-/** The browsers that are open: each gets the whole picture when it comes, and again whenever something has changed. */
+/** The connected browsers. Each receives the full page state when it connects, and again after every change. */
 import type { ServerResponse } from 'node:http';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
@@ -9,16 +9,16 @@ import type { Desk } from './orders/desk.ts';
 import type { Seen, Watcher } from './watcher.ts';
 
 export interface Audience {
-  /** Sends to `response` until either side closes, or the time `until` (wall-clock ms) has come. */
+  /** Streams to `response` until either side closes it, or until the time `until` (wall-clock ms). */
   join(response: ServerResponse, until: Millis): void;
-  /** Sends what is known now, without a new look at picketd. */
+  /** Sends the current state without polling picketd. */
   show(): void;
   size(): number;
-  /** Ends all streams. */
+  /** Closes all streams. */
   close(): void;
 }
 
-/** Bytes that may wait for a slow browser before it is dropped; it comes back by itself. */
+/** Bytes that may be buffered for a slow browser before it is disconnected. It reconnects automatically. */
 const BACKLOG_LIMIT = 4 * 1024 * 1024;
 const EVENTS_SHOWN = 100;
 
@@ -27,7 +27,7 @@ export function createAudience(watcher: Watcher, desk: Desk, clock: Clock): Audi
   let leave: (() => void) | undefined;
   const show = (): void => {
     if (open.size === 0) return;
-    // One text for all, however many look.
+    // The message is built once for all browsers.
     const text = message(watcher.seen, desk);
     for (const response of open.keys()) {
       response.write(text);
@@ -76,7 +76,7 @@ function message(seen: Seen, desk: Desk): string {
   return `data: ${JSON.stringify(live)}\n\n`;
 }
 
-/** The events of one failover, with times since the first of them. */
+/** Returns the events of one failover, with times relative to the first. */
 export function storyOf({ events }: Seen, failover: string): readonly EventView[] {
   const own = events.filter((event) => event.failover === failover);
   const begin = own[0]?.at ?? 0;

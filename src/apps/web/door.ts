@@ -1,6 +1,6 @@
 /**
- * Where `picket web` gets its links: a unix socket with the permissions of picketd's, so that who may give commands on this host
- * may also let a browser do so. A token is told to nobody else, and stands in no file.
+ * The Unix socket from which `picket web` gets its links. It has the same permissions as picketd's socket, so only
+ * users who may run commands on this host can authorize a browser. Only the requester sees a token; it is never stored.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { ProblemError, problem } from '#src/api/problem.ts';
@@ -24,9 +24,9 @@ export interface DoorOptions {
   readonly log: Log;
 }
 
-const LONGEST: Millis = 366 * 86_400_000;
+const MAX_VALIDITY: Millis = 366 * 86_400_000;
 
-/** Serves until the program ends. Rejects with HostError when another picket-web is there, or the socket can't be made. */
+/** Serves until the program exits. Rejects with HostError if another picket-web is running or the socket fails. */
 export async function openDoor(options: DoorOptions): Promise<void> {
   const { socketPath, sockets, log } = options;
   const bound = await sockets.claim(socketPath, 'picket-web');
@@ -35,9 +35,9 @@ export async function openDoor(options: DoorOptions): Promise<void> {
       (found) => reply(response, 200, found),
       (error: unknown) => {
         if (error instanceof ProblemError) return reply(response, error.problem.status, error.problem);
-        log.error({ err: error }, 'a link could not be made');
-        const why = error instanceof HostError ? error.message : 'its log has the details';
-        reply(response, 500, problem(500, `picket-web can't make a link: ${why}`));
+        log.error({ err: error }, 'cannot create a link');
+        const why = error instanceof HostError ? error.message : 'see its log for details';
+        reply(response, 500, problem(500, `picket-web cannot create a link: ${why}`));
       },
     );
   });
@@ -58,7 +58,7 @@ async function answer(
   if (request.url === '/revoke') {
     await access.revoke();
     revoked();
-    log.info({}, 'all links are void');
+    log.info({}, 'all links were revoked');
     return {};
   }
   onlyFields(body, ['right', 'length', 'who']);
@@ -66,11 +66,11 @@ async function answer(
   const who = textField(body, 'who') ?? '';
   if (right !== 'look' && right !== 'command')
     throw new ProblemError(problem(400, 'right must be look or command'));
-  if (typeof length !== 'number' || !(length > 0 && length <= LONGEST))
-    throw new ProblemError(problem(400, 'a link works for a year at most'));
+  if (typeof length !== 'number' || !(length > 0 && length <= MAX_VALIDITY))
+    throw new ProblemError(problem(400, 'a link can be valid for at most one year'));
   const { token, pass } = await access.grant(right, who, length);
-  log.info({ right, who, expires: new Date(pass.expires).toISOString() }, 'a link was made');
-  // Behind the # it is sent to no server, and stands in no log.
+  log.info({ right, who, expires: new Date(pass.expires).toISOString() }, 'link created');
+  // Browsers do not send the URL fragment to a server, so the token appears in no log.
   return { url: `${url}/#${token}`, expires: pass.expires, port } satisfies Link;
 }
 

@@ -1,4 +1,4 @@
-/** `picket doctor` for the page: what is wrong anywhere, and how DRBD is on each node. All nodes work for it, so only a click does it. */
+/** `picket doctor` for the page: all findings, and each node's DRBD state. It loads all nodes, so it runs on request. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -10,12 +10,12 @@ import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Cell, ExamView, Table } from '#src/views/web/model.ts';
 import { commandOf } from '#src/views/web/words.ts';
 
-/** Rejects with ControlError when picketd does not answer. */
+/** Rejects with ControlError if picketd does not respond. */
 export function createExam(client: ControlClient, clock: Clock): () => Promise<ExamView> {
-  return once(() => look(client, clock));
+  return once(() => runChecks(client, clock));
 }
 
-/** Does the work once at a time: those who ask meanwhile share what comes of it. */
+/** Runs `work` at most once at a time. Concurrent callers share the result. */
 export function once<T>(work: () => Promise<T>): () => Promise<T> {
   let running: Promise<T> | undefined;
   return () => {
@@ -26,7 +26,7 @@ export function once<T>(work: () => Promise<T>): () => Promise<T> {
   };
 }
 
-async function look(client: ControlClient, clock: Clock): Promise<ExamView> {
+async function runChecks(client: ControlClient, clock: Clock): Promise<ExamView> {
   const now = clock.wall();
   const { report, looked } = await examine(client, await client.status(), now);
   const exam: ExamView = {

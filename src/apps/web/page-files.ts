@@ -1,4 +1,4 @@
-/** The files that make the page, read once: the browser gets them as they are. */
+/** The page's static files, which are read once and served unmodified. */
 import { createHash } from 'node:crypto';
 import type { Files } from '#src/host/ports.ts';
 
@@ -15,7 +15,7 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 };
 
-/** By path, such as `/page.css`; the page itself is `/`. Rejects with HostError. */
+/** Returns the files by URL path, such as `/page.css`. The page itself is `/`. Rejects with HostError. */
 export async function readPage(folder: string, files: Files): Promise<ReadonlyMap<string, PageFile>> {
   const found = new Map<string, PageFile>();
   for (const name of await files.list(folder)) {

@@ -1,6 +1,6 @@
 /**
- * picket-web: the web page of a node. It talks to picketd's sockets as the command line does, and runs beside it, so that whoever
- * looks costs no heartbeat.
+ * picket-web serves a node's web page. Like the command line, it uses picketd's sockets. It runs as a separate process,
+ * so that browsers cannot delay heartbeats.
  *
  * No browser connects to picketd. Pages arrive fully rendered, and a command is sent as the line that an administrator
  * would type.
@@ -32,24 +32,24 @@ import { createWhatIf } from './what-if.ts';
 const USAGE = `usage: picket-web [options]
 
   --socket PATH          picketd's control socket (default $PICKET_SOCKET or ${DEFAULT_SOCKET})
-  --listen ADDRESS:PORT  default 127.0.0.1:7420, or another port where that one is taken; any other address needs TLS
-  --certificate FILE     with all that belongs to it, PEM
-  --key FILE             of the certificate, PEM
-  --while-used           end when no link is good any more
+  --listen ADDRESS:PORT  default 127.0.0.1:7420, or a free port if that is in use; non-loopback addresses require TLS
+  --certificate FILE     TLS certificate chain (PEM)
+  --key FILE             TLS private key (PEM)
+  --while-used           exit when no valid link remains
   --version
   --help
 
-For a link: picket web
+To get a link, run: picket web
 `;
 
 const DEFAULT_PORT = 7420;
-/** EX_CONFIG of sysexits(3): systemd does not try again until somebody has changed something. */
+/** EX_CONFIG from sysexits(3). systemd does not restart the service after this exit code. */
 const EXIT_CONFIG = 78;
-const LOOK_MS: Millis = 60_000;
+const IDLE_CHECK_MS: Millis = 60_000;
 
 interface Settings {
   readonly socket: string;
-  /** Undefined: on loopback, at the usual port if it is free. */
+  /** If undefined, listens on loopback, on the default port if it is free. */
   readonly listen: Address | undefined;
   readonly certificate: string | undefined;
   readonly key: string | undefined;
@@ -82,12 +82,10 @@ function settings(): Settings {
     }
     const { socket = process.env['PICKET_SOCKET'] || DEFAULT_SOCKET, certificate, key } = values;
     if ((certificate === undefined) !== (key === undefined))
-      throw new Error('--certificate and --key belong together');
+      throw new Error('--certificate and --key must be used together');
     const listen = values.listen === undefined ? undefined : addressOf(values.listen);
     if (certificate === undefined && listen !== undefined && !isLoopback(listen.host))
-      throw new Error(
-        `whoever listens on the way to ${values.listen} would read all: give --certificate and --key`,
-      );
+      throw new Error(`traffic to ${values.listen} would be unencrypted: specify --certificate and --key`);
     return { socket, listen, certificate, key, whileUsed: values['while-used'] };
   } catch (error) {
     return fail(`${(error as Error).message}; see picket-web --help`, 2);
@@ -96,7 +94,7 @@ function settings(): Settings {
 
 function addressOf(text: string): Address {
   const [, host = '', port = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
-  if (host === '' || Number(port) > 65_535) throw new Error(`--listen ${text}: give ADDRESS:PORT`);
+  if (host === '' || Number(port) > 65_535) throw new Error(`--listen ${text}: expected ADDRESS:PORT`);
   return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
 }
 
@@ -104,10 +102,12 @@ const files = createFiles();
 
 async function readText(path: string): Promise<string> {
   const data = await files.read(path).catch((error: HostError) => fail(error.message, EXIT_CONFIG));
-  return data === undefined ? fail(`there is no ${path}`, EXIT_CONFIG) : Buffer.from(data).toString('utf8');
+  return data === undefined
+    ? fail(`${path} does not exist`, EXIT_CONFIG)
+    : Buffer.from(data).toString('utf8');
 }
 
-/** How the page is reached under TLS: by the names of the certificate, and by the address itself. */
+/** With TLS, the page is served under the names in the certificate and under the listen address. */
 async function secured(
   certificate: string,
   key: string,
@@ -125,11 +125,11 @@ async function secured(
     };
     return { place: { scheme: 'https', isOurs }, tls, name: first ?? host };
   } catch (error) {
-    return fail(`${certificate} is no certificate: ${(error as Error).message}`, EXIT_CONFIG);
+    return fail(`${certificate} is not a valid certificate: ${(error as Error).message}`, EXIT_CONFIG);
   }
 }
 
-/** At the usual port, so that a way through ssh stays right; or at any other where a second program has that. */
+/** Prefers the default port so that SSH tunnels keep working, and falls back to any free port. */
 async function serve(options: Omit<SiteOptions, 'address'>, listen: Address | undefined): Promise<WebServer> {
   if (listen !== undefined) return openSite({ ...options, address: listen });
   const host = '127.0.0.1';
@@ -178,12 +178,12 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
   await openDoor({ socketPath: places.socket, sockets, access, url, port, revoked: server.dismiss, log });
   log.info({ url, picketd: socket, pid: process.pid }, 'picket-web is ready');
 
-  const lookAround = async (): Promise<void> => {
+  const exitIfUnused = async (): Promise<void> => {
     const isFound = (await files.stat(places.socket).catch(() => undefined)) !== undefined;
     if (!access.inUse() || !isFound) process.exit(0);
-    clock.after(LOOK_MS, () => void lookAround());
+    clock.after(IDLE_CHECK_MS, () => void exitIfUnused());
   };
-  if (whileUsed) clock.after(LOOK_MS, () => void lookAround());
+  if (whileUsed) clock.after(IDLE_CHECK_MS, () => void exitIfUnused());
 }
 
 const chosen = settings();

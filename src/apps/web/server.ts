@@ -1,6 +1,6 @@
 /**
- * The web server: the page's files for everybody, all else for who has a link. It asks picketd nothing for a stranger, and no
- * browser ever reaches picketd.
+ * The web server. The page's static files are public; everything else requires a link. Unauthenticated requests cause
+ * no query to picketd, and browsers never connect to picketd directly.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -19,20 +19,20 @@ import type { PageFile } from './page-files.ts';
 
 export interface WebOptions {
   readonly place: Place;
-  /** Port 0: any that is free. */
+  /** Port 0 selects any free port. */
   readonly address: Address;
-  /** Certificate and key in PEM; only `https` has them. */
+  /** Certificate and key in PEM format, for `https` only. */
   readonly tls?: { readonly cert: string; readonly key: string };
   readonly page: ReadonlyMap<string, PageFile>;
   readonly access: Access;
   readonly audience: Audience;
   readonly desk: Desk;
   readonly about: (name: string) => Promise<AboutView>;
-  /** What happened in the failover with this id. */
+  /** Returns the events of the failover with this ID. */
   readonly story: (failover: string) => readonly EventView[];
-  /** What `picket doctor` finds. */
+  /** Returns the findings of `picket doctor`. */
   readonly exam: () => Promise<ExamView>;
-  /** What `picket simulate --all` finds. */
+  /** Returns the results of `picket simulate --all`. */
   readonly whatIf: () => Promise<WhatIfView>;
   readonly clock: Clock;
   readonly log: Log;
@@ -40,22 +40,22 @@ export interface WebOptions {
 
 export interface WebServer {
   readonly port: number;
-  /** Ends what browsers follow: who still has a good link comes back by itself. */
+  /** Closes all live streams. Browsers whose link is still valid reconnect automatically. */
   dismiss(): void;
   close(): void;
 }
 
 const MAX_CLIENTS = 256;
-/** Most browsers that follow what happens; the others are told to come again. */
+/** Maximum number of live streams. Additional browsers are asked to retry. */
 const MAX_STREAMS = 100;
-/** Bytes of the longest request body: a command line. */
+/** Maximum size of a request body in bytes. The largest body is a command line. */
 const BODY_LIMIT = 4_096;
 const SECOND: Millis = 1_000;
-/** An answer must have been taken within this time. */
-const TAKEN_WITHIN: Millis = 30 * SECOND;
+/** Time limit for a client to read a response. */
+const RESPONSE_TIMEOUT: Millis = 30 * SECOND;
 
-/** A request must have arrived within this time. */
-const PATIENCE = {
+/** Limits for receiving a request. */
+const REQUEST_LIMITS = {
   headersTimeout: 10 * SECOND,
   requestTimeout: 20 * SECOND,
   keepAliveTimeout: 5 * SECOND,
@@ -63,7 +63,7 @@ const PATIENCE = {
   maxHeaderSize: 16 * 1024,
 };
 
-/** Only files of this server; no frames around it, and no word of where a user comes from. */
+/** The page may load files from this server only, cannot be framed, and sends no referrer. */
 const HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
@@ -74,7 +74,7 @@ const HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-/** Serves until closed. Rejects with HostError when the address can't be used. */
+/** Serves until closed. Rejects with HostError if the address cannot be bound. */
 export async function serveWeb(options: WebOptions): Promise<WebServer> {
   const { tls, address } = options;
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
@@ -83,8 +83,8 @@ export async function serveWeb(options: WebOptions): Promise<WebServer> {
   };
   const server: Server =
     tls === undefined
-      ? createServer(PATIENCE, listener)
-      : createTlsServer({ ...PATIENCE, ...tls, handshakeTimeout: 10 * SECOND }, listener);
+      ? createServer(REQUEST_LIMITS, listener)
+      : createTlsServer({ ...REQUEST_LIMITS, ...tls, handshakeTimeout: 10 * SECOND }, listener);
   const places = limitClients(
     server,
     MAX_CLIENTS,
@@ -125,14 +125,14 @@ async function answer(
     await dispatch(options, request, response);
   } catch (error) {
     if (response.headersSent || response.destroyed || request.readableAborted) return;
-    // The rest of the request won't be read, so the connection can't carry another one.
+    // The rest of the request will not be read, so the connection cannot be reused.
     if (!request.complete) response.setHeader('connection', 'close');
     const document = problemOf(error);
     if (document === undefined) {
-      // Not the address: whatever stands in it was written by a stranger.
-      options.log.error({ err: error }, 'a request of a browser failed for a reason of our own');
+      // The URL is not logged because it is untrusted input.
+      options.log.error({ err: error }, 'internal error while handling a browser request');
     }
-    sendProblem(response, document ?? problem(500, 'picket-web made a mistake; its log has the details'));
+    sendProblem(response, document ?? problem(500, 'internal error in picket-web; see its log for details'));
   }
 }
 
@@ -163,7 +163,9 @@ async function dispatch(
     case 'GET /live': {
       const { expires } = passOf(options, request);
       if (audience.size() >= MAX_STREAMS)
-        throw new ProblemError(problem(503, `${MAX_STREAMS} browsers look already: close some of them`));
+        throw new ProblemError(
+          problem(503, `${MAX_STREAMS} browsers are already connected: close some of them`),
+        );
       return audience.join(response, expires);
     }
     case 'GET /about': {
@@ -184,31 +186,33 @@ async function dispatch(
       const { who } = operatorOf(options, request);
       const body = await readBody(request, BODY_LIMIT);
       onlyFields(body, ['words', 'answer']);
-      const question = await desk.give(wordsIn(body['words']), textField(body, 'answer'), who);
+      const question = await desk.give(parseCommandLine(body['words']), textField(body, 'answer'), who);
       return send(response, { question: question ?? null });
     }
     default:
       passOf(options, request);
-      throw new ProblemError(problem(404, 'nothing is there'));
+      throw new ProblemError(problem(404, 'not found'));
   }
 }
 
-/** Throws ProblemError for whoever may only look, or has no link. */
+/** Throws ProblemError if the client has a read-only link or no link. */
 function operatorOf(options: WebOptions, request: IncomingMessage): Pass {
   const pass = passOf(options, request);
   if (pass.right === 'command') return pass;
-  throw new ProblemError(problem(403, 'this link is for looking only; for commands: picket web'));
+  throw new ProblemError(
+    problem(403, 'this link is read-only; to run commands, get a link with: picket web'),
+  );
 }
 
-/** Throws ProblemError 401 for whoever has no link. */
+/** Throws ProblemError 401 if the client has no valid link. */
 function passOf({ access }: WebOptions, { headers }: IncomingMessage): Pass {
   const pass = access.check(cookieOf(headers, access.cookie) ?? '');
   if (pass === undefined)
-    throw new ProblemError(problem(401, 'this needs a link: type picket web on this host'));
+    throw new ProblemError(problem(401, 'a link is required: run picket web on this host'));
   return pass;
 }
 
-/** The link's token becomes a cookie, which no script reads and no other site sends. */
+/** Exchanges the link's token for a cookie that scripts cannot read and other sites cannot send. */
 async function openSession(
   { access, place, clock }: WebOptions,
   request: IncomingMessage,
@@ -219,7 +223,9 @@ async function openSession(
   const token = textField(body, 'token') ?? '';
   const pass = access.check(token);
   if (pass === undefined)
-    throw new ProblemError(problem(401, 'this link has expired: for a new one type picket web on this host'));
+    throw new ProblemError(
+      problem(401, 'this link has expired: run picket web on this host to get a new one'),
+    );
   const age = Math.max(1, Math.floor((pass.expires - clock.wall()) / SECOND));
   const secure = place.scheme === 'https' ? '; Secure' : '';
   response.setHeader(
@@ -233,17 +239,18 @@ function sessionOf({ right, who, expires }: Pass, clock: Clock): SessionView {
   return { right, who, until: clockTime(expires, clock.wall()) };
 }
 
-function wordsIn(value: unknown): readonly string[] {
+function parseCommandLine(value: unknown): readonly string[] {
   const isLine =
     Array.isArray(value) &&
     value.length > 0 &&
     value.every((word) => typeof word === 'string' && word !== '');
-  if (!isLine) throw new ProblemError(problem(400, 'words must be a list of texts: a command as typed'));
+  if (!isLine)
+    throw new ProblemError(problem(400, '"words" must be a list of strings: a command and its arguments'));
   return value as readonly string[];
 }
 
 function sendFile(request: IncomingMessage, response: ServerResponse, { type, data, tag }: PageFile): void {
-  response.setTimeout(TAKEN_WITHIN, () => response.destroy());
+  response.setTimeout(RESPONSE_TIMEOUT, () => response.destroy());
   response.setHeader('etag', tag);
   response.setHeader('cache-control', 'no-cache');
   if (request.headers['if-none-match'] === tag) response.writeHead(304).end();
@@ -263,7 +270,7 @@ function sendProblem(response: ServerResponse, document: Problem): void {
 
 function write(response: ServerResponse, status: number, type: string, document: object): void {
   const data = Buffer.from(JSON.stringify(document));
-  response.setTimeout(TAKEN_WITHIN, () => response.destroy());
+  response.setTimeout(RESPONSE_TIMEOUT, () => response.destroy());
   response
     .writeHead(status, { 'content-type': type, 'content-length': data.length, 'cache-control': 'no-store' })
     .end(data);

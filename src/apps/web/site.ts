@@ -1,4 +1,4 @@
-/** Puts the parts together: one look at picketd for all browsers, commands, and the server in front of both. */
+/** Assembles the site: one picketd watcher shared by all browsers, the command handler, and the web server. */
 import type { ControlClient } from '#src/api/client.ts';
 import { lookAbout } from './about.ts';
 import { createAudience, storyOf } from './audience.ts';
@@ -8,12 +8,12 @@ import { serveWeb, type WebOptions, type WebServer } from './server.ts';
 import { createWatcher } from './watcher.ts';
 
 export interface SiteOptions extends Omit<WebOptions, 'audience' | 'desk' | 'about' | 'story' | 'exam'> {
-  /** Asks questions: at the socket for everybody, which another thread than that of the heartbeats serves. */
+  /** Client for queries. It uses the public socket, which is not served by the heartbeat thread. */
   readonly reader: ControlClient;
   readonly commander: ControlClient;
 }
 
-/** Rejects with HostError when the address can't be used. */
+/** Rejects with HostError if the address cannot be bound. */
 export function openSite({ reader, commander, ...options }: SiteOptions): Promise<WebServer> {
   const { clock } = options;
   const watcher = createWatcher(reader, clock);

@@ -1,6 +1,7 @@
 /**
- * Looks at picketd for all browsers together, and only while one is there: at once when something has happened, else now and
- * then. However many look, the daemon has one reader, whom its status socket answers beside the heartbeats.
+ * Polls picketd on behalf of all browsers, and only while at least one is connected: immediately after an event, and
+ * periodically otherwise. The daemon has a single reader regardless of the number of browsers, and serves it from the
+ * status socket, off the heartbeat thread.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -10,62 +11,62 @@ import { withCoordinatorsWaits } from '#src/apps/cli/status/elsewhere.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 
 export interface Seen {
-  /** The last answer; undefined before the first. */
+  /** The latest status; undefined before the first response. */
   readonly status: StatusDocument | undefined;
-  /** Why there is no new one; undefined while picketd answers. */
+  /** Why the latest poll failed; undefined while picketd responds. */
   readonly error: ControlError | undefined;
-  /** What this node has kept, the newest last. */
+  /** The events that this node has retained, oldest first. */
   readonly events: readonly ClusterEvent[];
 }
 
 export interface Watcher {
   readonly seen: Seen;
-  /** Calls `listener` after each look, until the returned function is called. */
+  /** Calls `listener` after each poll, until the returned function is called. */
   watch(listener: (seen: Seen) => void): () => void;
-  /** Looks soon, as something may have changed. */
+  /** Triggers an early poll because something may have changed. */
   hurry(): void;
 }
 
-/** Time between two looks while all is quiet, and while something is on its way, such as a migration. */
+/** Poll intervals while the cluster is idle, and while an operation such as a migration is in progress. */
 const QUIET: Millis = 5_000;
 const BUSY: Millis = 1_000;
-/** Time after an event in which others may follow, such as the starts of thirty guests. */
-const GATHER: Millis = 200;
-/** A daemon that takes long for an answer is asked less often. */
+/** Delay after an event, to batch related events such as the starts of thirty guests. */
+const BATCH_DELAY: Millis = 200;
+/** A daemon that responds slowly is polled less often. */
 const SLOWER = 5;
-/** As many as a node keeps. */
+/** The number of events that a node retains. */
 const KEPT = 3_000;
 
-type Asked = Pick<ControlClient, 'status' | 'events' | 'explain' | 'follow'>;
+type WatchedClient = Pick<ControlClient, 'status' | 'events' | 'explain' | 'follow'>;
 
-export function createWatcher(client: Asked, clock: Clock): Watcher {
+export function createWatcher(client: WatchedClient, clock: Clock): Watcher {
   const listeners = new Set<(seen: Seen) => void>();
   let seen: Seen = { status: undefined, error: undefined, events: [] };
   let running = false;
-  /** Ends the wait for the next look. */
+  /** Interrupts the wait for the next poll. */
   let wake = new AbortController();
   let following: AbortController | undefined;
 
-  function tell(): void {
+  function notify(): void {
     for (const listener of listeners) listener(seen);
   }
 
-  function hear(event: ClusterEvent): void {
+  function onEvent(event: ClusterEvent): void {
     const last = seen.events.at(-1)?.sequence ?? 0;
     if (event.sequence <= last) return;
     seen = { ...seen, events: [...seen.events, event].slice(-KEPT) };
     wake.abort();
   }
 
-  /** Fetches what was kept, and hears what comes; ends with the daemon, or when nobody looks any more. */
+  /** Fetches retained events and follows new ones, until the daemon exits or the last browser disconnects. */
   async function follow(): Promise<void> {
     following = new AbortController();
     const { signal } = following;
     try {
       const events = await client.events(seen.events.at(-1)?.sequence ?? 0);
       seen = { ...seen, events: [...seen.events, ...events].slice(-KEPT) };
-      tell();
-      await client.follow({ after: seen.events.at(-1)?.sequence ?? 0, signal }, hear);
+      notify();
+      await client.follow({ after: seen.events.at(-1)?.sequence ?? 0, signal }, onEvent);
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
     } finally {
@@ -73,10 +74,10 @@ export function createWatcher(client: Asked, clock: Clock): Watcher {
     }
   }
 
-  async function look(): Promise<void> {
+  async function poll(): Promise<void> {
     try {
       const status = await withCoordinatorsWaits(await client.status(), client, clock);
-      // A node that was set up anew counts from the beginning.
+      // A reinstalled node restarts its sequence numbers.
       if ((status.eventsAfter ?? 0) < (seen.status?.eventsAfter ?? 0)) seen = { ...seen, events: [] };
       seen = { ...seen, status, error: undefined };
       if (following === undefined) void follow();
@@ -89,10 +90,10 @@ export function createWatcher(client: Asked, clock: Clock): Watcher {
   async function run(): Promise<void> {
     while (listeners.size > 0) {
       const began = clock.now();
-      await look();
-      tell();
+      await poll();
+      notify();
       const took = clock.now() - began;
-      await pause(clock, Math.max(GATHER, took * SLOWER));
+      await pause(clock, Math.max(BATCH_DELAY, took * SLOWER));
       await pause(clock, isBusy(seen) ? BUSY : QUIET, wake.signal);
       wake = new AbortController();
     }
@@ -120,15 +121,15 @@ export function createWatcher(client: Asked, clock: Clock): Watcher {
   };
 }
 
-const PASSING = ['starting', 'stopping', 'recovering', 'migrating', 'checking'];
+const TRANSIENT_STATES = ['starting', 'stopping', 'recovering', 'migrating', 'checking'];
 
-/** Something goes on that a person follows, or there is nobody to ask. */
+/** Whether an operation that an operator may be watching is in progress, or picketd is unavailable. */
 function isBusy({ status, error }: Seen): boolean {
   if (status === undefined || error !== undefined) return true;
   const { services, waits, degraded = [] } = status;
   return (
     waits.length > 0 ||
-    services.some(({ state }) => PASSING.includes(state)) ||
+    services.some(({ state }) => TRANSIENT_STATES.includes(state)) ||
     degraded.some(({ percent }) => percent !== null)
   );
 }

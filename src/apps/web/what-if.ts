@@ -1,6 +1,6 @@
 /**
- * `picket simulate --all` for the page: plays every single failure on the cluster.xml in force. A program of its own computes it,
- * so that the page goes on meanwhile.
+ * `picket simulate --all` for the web page: simulates every single failure with the active cluster.xml. The simulation
+ * runs in a separate process so that the page stays responsive.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -23,33 +23,33 @@ export interface WhatIfOptions {
   /** Path of `picket`. */
   readonly program: string;
   readonly socket: string;
-  /** Where programs are looked for. */
+  /** Search path for programs. */
   readonly path: string;
 }
 
-/** Many services on many nodes take minutes. */
-const WITHIN: Millis = 10 * 60_000;
+/** Simulating many services on many nodes takes minutes. */
+const TIMEOUT: Millis = 10 * 60_000;
 
-/** Rejects with ProblemError when nothing can be played, and with ControlError when picketd does not answer. */
+/** Rejects with ProblemError if the simulation fails, and with ControlError if picketd does not respond. */
 export function createWhatIf(options: WhatIfOptions): () => Promise<WhatIfView> {
-  return once(() => play(options));
+  return once(() => simulate(options));
 }
 
-async function play({ client, commands, program, socket, path }: WhatIfOptions): Promise<WhatIfView> {
-  // Passwords come masked, which no file may have. A play has no use for them: any other word does.
+async function simulate({ client, commands, program, socket, path }: WhatIfOptions): Promise<WhatIfView> {
+  // Passwords arrive masked, which is invalid in a file. The simulation does not use them, so any placeholder works.
   const text = (await client.config.show()).text.replaceAll(MASK, 'hidden');
   const outcome = await commands.run({
     file: program,
     args: ['--socket', socket, 'simulate', '/dev/stdin', '--all', '--json'],
     env: { PATH: path },
     input: text,
-    timeout: WITHIN,
+    timeout: TIMEOUT,
   });
   if (outcome.kind === 'exited' && outcome.code === 0) {
-    const played = JSON.parse(outcome.stdout) as AllPlayed;
-    const table = tableOf(everyFailureRows(played, TONES));
-    return mapTexts({ title: everyFailureTitle(played), table }, oneLine);
+    const results = JSON.parse(outcome.stdout) as AllPlayed;
+    const table = tableOf(everyFailureRows(results, TONES));
+    return mapTexts({ title: everyFailureTitle(results), table }, oneLine);
   }
-  const words = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim().split('\n').at(-1);
-  throw new ProblemError(problem(409, words || `the play has ended: ${outcome.kind}`));
+  const reason = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim().split('\n').at(-1);
+  throw new ProblemError(problem(409, reason || `the simulation failed: ${outcome.kind}`));
 }

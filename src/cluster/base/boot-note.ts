@@ -1,10 +1,10 @@
-/** Notes that a daemon leaves to the next one of the same boot: files in the run folder that name their boot. */
+/** State that a daemon passes to its successor within one boot: files in the run directory, tagged with the boot ID. */
 import type { Files, Log } from '#src/host/ports.ts';
 
 export interface BootNotes<T extends { readonly boot: string }> {
-  /** The note; undefined when no daemon of this boot has left one. Never rejects. */
+  /** Resolves with undefined if no daemon has written a note during this boot. Never rejects. */
   read(boot: string): Promise<T | undefined>;
-  /** Resolves with whether the note is written. Never rejects. */
+  /** Resolves with whether the note was written. Never rejects. */
   write(note: T): Promise<boolean>;
   /** Never rejects. */
   forget(): Promise<void>;
@@ -17,7 +17,7 @@ interface Formatted {
   readonly format?: number;
 }
 
-/** `about`: subject of the notes, for the log. `isNote`: checks the fields other than `boot`. */
+/** `about` names the subject of the notes in log messages. `isNote` validates the fields other than `boot`. */
 export function createBootNotes<T extends { readonly boot: string }>(
   {
     files,
@@ -38,11 +38,11 @@ export function createBootNotes<T extends { readonly boot: string }>(
         if (format > FORMAT)
           log.warn(
             { file: path, format },
-            `the note about ${about} is of a later version; what is known counts`,
+            `the state file for ${about} has a newer format; ignoring unknown fields`,
           );
         return isNote(note as Partial<T>) ? (note as unknown as T) : undefined;
       } catch (error) {
-        log.warn({ error: String(error) }, `the note about ${about} can not be read`);
+        log.warn({ error: String(error) }, `cannot read the state file for ${about}`);
         return undefined;
       }
     },
@@ -51,7 +51,7 @@ export function createBootNotes<T extends { readonly boot: string }>(
         await files.writeDurably(path, new TextEncoder().encode(JSON.stringify({ format: FORMAT, ...note })));
         return true;
       } catch (error) {
-        log.warn({ error: String(error) }, `the note about ${about} can not be written`);
+        log.warn({ error: String(error) }, `cannot write the state file for ${about}`);
         return false;
       }
     },

@@ -1,4 +1,4 @@
-/** Requests between the coordinator and the members of a view; src/cluster/cluster-rpc.ts carries them. */
+/** Requests between the coordinator and the members of a view. Implemented in src/cluster/cluster-rpc.ts. */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -10,20 +10,20 @@ import type { MemberQuestion } from './member-questions.ts';
 export type FenceOrder = Extract<Request, { type: 'fence' }>;
 export type ReportRequest = Extract<Request, { type: 'report' }>;
 
-/** Outcome of an order to a member. */
+/** Outcome of a command sent to a member. */
 export type Performed =
   | ({ readonly kind: 'done' } & Omit<Extract<Reply, { type: 'performed' }>, 'type' | 'epoch'>)
-  /** No answer: the operation may have been carried out or not. */
+  /** No response: the operation may or may not have been executed. */
   | { readonly kind: 'unknown'; readonly reason: string };
 
 export interface ClusterRpc {
-  /** As coordinator of `view`: an order to one of its members. Never rejects. */
+  /** As coordinator of `view`, sends a command to one of its members. Never rejects. */
   order(view: View, node: NodeId, service: string, operation: Operation, target?: NodeId): Promise<Performed>;
-  /** As member: tells all other members, without waiting for answers. */
+  /** As a member, sends a report to all other members without waiting for replies. */
   spread(report: Omit<ReportRequest, 'type' | 'epoch' | 'resource'>): void;
   /**
-   * As coordinator of `view`: has another member fence a node. The answer counts in this view only: an Error when the
-   * view has ended. Never rejects; waits at most the timeout and a deadtime.
+   * As coordinator of `view`, asks another member to fence a node. The reply is valid only in this view, so the result
+   * is an Error if the view has ended. Never rejects, and waits at most the timeout plus one deadtime.
    */
   fence(
     view: View,
@@ -31,19 +31,19 @@ export interface ClusterRpc {
     order: Omit<FenceOrder, 'type' | 'epoch' | 'version'>,
     timeout: Millis,
   ): Promise<Reply | Error>;
-  /** As member: tells the coordinator; false when it could not be told. */
+  /** As a member, sends a report to the coordinator. Resolves with false if it was not delivered. */
   tell(report: ReportRequest): Promise<boolean>;
-  /** As member: an operator's command to the coordinator. Never rejects. */
+  /** As a member, forwards an operator's command to the coordinator. Never rejects. */
   forward(command: string, argument: object): Promise<CommandResult>;
-  /** A question that any member answers for itself; an Error when there is no answer. Never rejects. */
+  /** Sends a query that any member answers locally. Resolves with an Error if there is no reply. Never rejects. */
   ask(to: Member, question: MemberQuestion, argument: object, timeout: Millis): Promise<unknown>;
-  /** A question about the configuration to another member; an Error when there is no answer. Never rejects. */
+  /** Sends a configuration request to another member. Resolves with an Error if there is no reply. Never rejects. */
   configure(to: Member, step: string, argument: object, timeout: Millis): Promise<unknown>;
-  /** As coordinator: ms since `member` last answered `node`; undefined when it does not tell. Never rejects. */
+  /** As coordinator, gets the ms since `member` last answered `node`, or undefined if not reported. Never rejects. */
   echoAge(view: View, member: Member, node: NodeId): Promise<Millis | undefined>;
   /** Handles a request from a member. Never rejects. */
   handle(from: Member, request: Request): Promise<Reply>;
 }
 
-/** Timeout of a forwarded command: a little longer than commands wait. */
+/** Timeout of a forwarded command, slightly longer than the timeout of the command itself. */
 export const FORWARD_MS: Millis = 16 * 60_000;

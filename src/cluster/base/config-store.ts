@@ -1,6 +1,6 @@
 /**
- * The cluster.xml versions that this node has known, in a folder that survives reboots: the text of each, and who put
- * it in force, when and why. A text is stored before this node says that it has it.
+ * Persistent store of the cluster.xml versions that this node has seen: the text of each, and who applied it, when and
+ * why. A text is on disk before this node acknowledges it.
  */
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -8,29 +8,29 @@ import { LaterFormatError } from '#src/wire/stored.ts';
 import { asHistory, HISTORY_FORMAT, type HistoryEntry, historyText } from './config-history.ts';
 
 export interface ConfigStore {
-  /** Call this first: rejects with LaterFormatError when the history is of a later format. */
+  /** Must be called first. Rejects with LaterFormatError if the history has a newer format. */
   open(): Promise<void>;
-  /** Resolves when the text is on the disk; rejects with HostError. */
+  /** Resolves when the text is on disk. Rejects with HostError. */
   put(version: number, digest: string, text: string): Promise<void>;
   /** The text with that digest; undefined when it is missing or damaged. Never rejects. */
   get(digest: string): Promise<string | undefined>;
-  /** The file that `put` has written. */
+  /** Path of the file that `put` writes. */
   pathOf(version: number, digest: string): string;
-  /** Notes that this version came in force here, and forgets texts that nobody will ask for again. Never rejects. */
+  /** Records that this version became active here, and removes texts that are no longer needed. Never rejects. */
   note(entry: HistoryEntry): Promise<void>;
   /** Entries, newest first. Never rejects. */
   history(): Promise<readonly HistoryEntry[]>;
 }
 
-/** Versions kept. */
+/** Number of versions to retain. */
 const KEPT = 20;
 const HISTORY = 'history.json';
-const OTHERWISE = 'or move the file away: who put which version in force is forgotten then, and nothing else';
+const ALTERNATIVE_REMEDY = 'or move the file away, which loses only the record of who applied each version';
 
 export function createConfigStore(files: Files, folder: string, log: Log): ConfigStore {
   const nameOf = (version: number, digest: string): string => `${version}-${digest.slice(0, 32)}.xml`;
   const pathOf = (version: number, digest: string): string => `${folder}/${nameOf(version, digest)}`;
-  /** The last change of the history: changes run one at a time. */
+  /** The latest history update. Updates run one at a time. */
   let last: Promise<void> = Promise.resolve();
 
   async function nameWith(digest: string): Promise<string | undefined> {
@@ -47,10 +47,10 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     try {
       const found = asHistory(await read(HISTORY));
       if (found.problem !== undefined)
-        log.warn({ file: `${folder}/${HISTORY}` }, `the history of the configuration is ${found.problem}`);
+        log.warn({ file: `${folder}/${HISTORY}` }, `the configuration history is ${found.problem}`);
       return found.entries;
     } catch (error) {
-      log.warn({ folder, error }, 'the history of the configuration cannot be read');
+      log.warn({ folder, error }, 'cannot read the configuration history');
       return [];
     }
   }
@@ -64,14 +64,14 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     await forget(entry.version, new Set(history.map(({ version, digest }) => nameOf(version, digest))));
   }
 
-  /** Removes texts that the history does not name; as it may have been lost, the newest fill its free places. */
-  async function forget(version: number, told: ReadonlySet<string>): Promise<void> {
+  /** Removes texts that the history does not list. The history may have been lost, so the newest fill its free slots. */
+  async function forget(version: number, listed: ReadonlySet<string>): Promise<void> {
     const number = (name: string): number => Number.parseInt(name, 10);
-    // A text with a higher version may be about to come in force.
+    // A text with a higher version may be about to become active.
     const others = (await files.list(folder))
-      .filter((name) => name.endsWith('.xml') && !told.has(name) && number(name) < version)
+      .filter((name) => name.endsWith('.xml') && !listed.has(name) && number(name) < version)
       .toSorted((a, b) => number(b) - number(a));
-    for (const name of others.slice(KEPT - told.size)) await files.remove(`${folder}/${name}`);
+    for (const name of others.slice(KEPT - listed.size)) await files.remove(`${folder}/${name}`);
   }
 
   return {
@@ -79,13 +79,13 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     async open() {
       const { later } = asHistory(await read(HISTORY));
       if (later !== undefined)
-        throw new LaterFormatError(`${folder}/${HISTORY}`, HISTORY_FORMAT, later, OTHERWISE);
+        throw new LaterFormatError(`${folder}/${HISTORY}`, HISTORY_FORMAT, later, ALTERNATIVE_REMEDY);
     },
     async put(version, digest, text) {
       await files.makeFolder(folder, 0o700);
       const path = pathOf(version, digest);
-      const there = await read(nameOf(version, digest)).catch(() => undefined);
-      if (there !== text) await files.writeDurably(path, Buffer.from(text), 0o600);
+      const existing = await read(nameOf(version, digest)).catch(() => undefined);
+      if (existing !== text) await files.writeDurably(path, Buffer.from(text), 0o600);
     },
     async get(digest) {
       try {
@@ -100,9 +100,7 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     note(entry) {
       last = last
         .then(() => add(entry))
-        .catch((error: unknown) =>
-          log.warn({ folder, error }, 'the history of the configuration cannot be kept'),
-        );
+        .catch((error: unknown) => log.warn({ folder, error }, 'cannot update the configuration history'));
       return last;
     },
     history: readHistory,

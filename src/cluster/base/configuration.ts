@@ -1,4 +1,4 @@
-/** cluster.xml as text and as configuration, and what a node needs to handle several versions of it. */
+/** Types for cluster.xml in text and parsed form, and for handling several versions of it. */
 import type { ClusterConfig, ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import type { ConfigStore } from './config-store.ts';
 
@@ -6,7 +6,7 @@ import type { ConfigStore } from './config-store.ts';
 export interface Configuration {
   readonly config: ClusterConfig;
   readonly text: string;
-  /** SHA-256 of the text, in hex: two texts of one version are two configurations. */
+  /** SHA-256 of the text, in hex. Two different texts with the same version are different configurations. */
   readonly digest: string;
   /** Secrets to hide in the output of programs: see redactor.ts. */
   readonly secrets?: readonly string[];
@@ -15,45 +15,45 @@ export interface Configuration {
 /** The file on this node's disk; `configuration` is undefined when it has errors or is absent. */
 export interface ReadFile {
   readonly configuration: Configuration | undefined;
-  /** Errors and warnings as lines for people, errors first. */
+  /** Human-readable errors and warnings, one per line, errors first. */
   readonly problems: readonly string[];
   /** The errors among `problems`; absent if there are none. */
   readonly errors?: readonly string[];
-  /** The file held masked values (`picket config show`): `configuration` has those of the version in force. */
+  /** The file contained masked values (`picket config show`), which were filled in from the active version. */
   readonly masked?: boolean;
-  /** The file holds secrets: not everybody may read it. */
+  /** The file contains secrets, so it must not be world-readable. */
   readonly hasSecrets?: boolean;
 }
 
 export interface ConfigurationSource {
-  /** Configuration that this daemon begins with: the last version that this node knew to be in force, else its file. */
+  /** The daemon's initial configuration: the last active version known to this node, or else the file. */
   readonly first: Configuration;
-  /** The file as it was when the daemon began. */
+  /** The file as it was when the daemon started. */
   readonly file: ReadFile;
   readonly store: ConfigStore;
-  /** `name` only names the text in the problems. Never rejects. */
+  /** `name` is used only to identify the text in problem messages. Never rejects. */
   readonly parse: (text: string, name: string) => Promise<ReadFile>;
   /**
-   * Like `parse`, for a text that is to come in force: checked more strictly, and masked values are filled in from
-   * `inForce`, the text of the version in force. Never rejects.
+   * Like `parse`, for a text that is about to be applied. The checks are stricter, and masked values are filled in from
+   * `inForce`, the text of the active version. Never rejects.
    */
   readonly complete: (text: string, name: string, inForce: string) => Promise<ReadFile>;
-  /** The same text under another config_version; undefined when it has none. Pure. */
+  /** Returns the text with a different config_version, or undefined if it has no such attribute. */
   readonly withVersion: (text: string, version: number) => string | undefined;
   /** `inForce`: see `complete`. */
   readonly readFile: (inForce: string) => Promise<ReadFile>;
-  /** Replaces the file; a draft that stood there is kept. Rejects with HostError. */
+  /** Replaces the file, preserving any draft that it contained. Rejects with HostError. */
   readonly writeFile: (text: string) => Promise<void>;
   /** Path of the file. */
   readonly path: string;
 }
 
-/** Short form of a digest for people: enough to tell two apart. */
+/** Abbreviates a digest for display. */
 export function shortDigest(digest: string): string {
   return digest.slice(0, 12);
 }
 
-/** `version 9 (0123456789ab)`: the digest tells texts with the same version apart. */
+/** `version 9 (0123456789ab)`. The digest distinguishes texts that have the same version. */
 export function nameOf({ config, digest }: Configuration): string {
   return `version ${config.version} (${shortDigest(digest)})`;
 }
@@ -61,7 +61,7 @@ export function nameOf({ config, digest }: Configuration): string {
 export interface ConfigName {
   readonly version: number;
   readonly digest: string;
-  /** Digest of the parsed content: the same for texts that differ only in form, in comments and blanks. */
+  /** Digest of the parsed content. It is equal for texts that differ only in formatting and comments. */
   readonly meaning: string;
 }
 
@@ -69,11 +69,11 @@ export interface TextToCheck {
   readonly text: string;
   /** Name of the text in problem messages. */
   readonly name: string;
-  /** `new`: only resources that are new or changed against the configuration in use; else those of that type. */
+  /** `new` checks only resources that were added or changed relative to the active configuration; `drbd`, only DRBD. */
   readonly only?: 'new' | 'drbd';
 }
 
-/** `before`: services that may run here now. Never rejects, and resolves within HOST_CHECK_MS. */
+/** `before` lists the services that may be running here now. Never rejects, and resolves within HOST_CHECK_MS. */
 export type HostCheck = (
   what: TextToCheck,
   before: readonly ServiceConfig[],

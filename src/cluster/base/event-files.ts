@@ -1,6 +1,6 @@
 /**
- * The files in which a node's events outlive the daemon: PATH, the one before it as PATH.1, and PATH.failovers with
- * what was remembered of failovers when the last file was begun.
+ * The files that persist a node's events across daemon restarts: the current file PATH, the previous file PATH.1, and
+ * PATH.failovers, which holds the failover events that were retained at the last rotation.
  */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -10,20 +10,20 @@ import { KEPT } from './event-history.ts';
 export const previousFile = (path: string): string => `${path}.1`;
 export const failoverFile = (path: string): string => `${path}.failovers`;
 
-/** Characters that are read in one go: a few milliseconds, as the thread that reads sends the heartbeats, too. */
+/** Characters parsed before yielding. This takes only a few milliseconds, because the same thread sends heartbeats. */
 const SLICE = 32 * 1024;
-const AT_ONCE: Millis = 0;
-/** A number beyond this is damage: commands take up to 15 digits. */
+const NO_DELAY: Millis = 0;
+/** A larger number indicates corruption. Commands accept up to 15 digits. */
 const HIGHEST_SEQUENCE = 1e15;
-/** How each line begins. Within a text its quotes are escaped. */
-const BEGINNING = '{"sequence":';
-/** Of older events only those of failovers are remembered, and the silence before them. */
-const OF_FAILOVERS = /"failover":|"name":"peer\./;
+/** The start of every line. It cannot occur inside a string, where quotes are escaped. */
+const LINE_PREFIX = '{"sequence":';
+/** Among older events, only failover events and the missed heartbeats that preceded them are retained. */
+const FAILOVER_EVENT = /"failover":|"name":"peer\./;
 
 /**
- * Events that earlier runs have left, oldest first, with growing numbers: all of the last ones, and before them those of
- * failovers. What is no event is passed over: a crash may tear a line. Never rejects: a file that can't be read is
- * `unreadable`, and the others count.
+ * Reads the events of earlier runs, oldest first and with increasing sequence numbers: older failover events, followed
+ * by all recent events. Invalid lines are skipped, because a crash can truncate a line. Never rejects: an unreadable
+ * file is reported to `unreadable`, and the other files are still used.
  */
 export async function readEvents(
   files: Files,
@@ -46,27 +46,27 @@ export async function readEvents(
       read += line.length;
       if (read > SLICE) {
         read = 0;
-        await pause(clock, AT_ONCE);
+        await pause(clock, NO_DELAY);
       }
-      if (newestFirst.length >= KEPT && !OF_FAILOVERS.test(line)) continue;
+      if (newestFirst.length >= KEPT && !FAILOVER_EVENT.test(line)) continue;
       const event = parseEvent(line);
       if (event !== undefined && wanted(event)) newestFirst.push(event);
     }
   };
   await take(now, () => true);
   await take(before, () => true);
-  // Most of them are in the other files as well.
+  // Most failover events are also in the other files.
   const known = new Set(newestFirst.map(identity));
   await take(failovers, (event) => !known.has(identity(event)));
   return numbered(newestFirst.reverse());
 }
 
-/** The sequence does not count: events of version 0.1.0 get another one. */
+/** The sequence number is ignored because events from version 0.1.0 are renumbered. */
 function identity({ at, message }: ClusterEvent): string {
   return `${at} ${message}`;
 }
 
-/** Version 0.1.0 began to count anew at each start. */
+/** Version 0.1.0 restarted the numbering at each start. */
 function numbered(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
   let last = 0;
   return events.map((event) => {
@@ -90,8 +90,8 @@ function parseEvent(line: string): ClusterEvent | undefined {
     const found: unknown = JSON.parse(line);
     return isEvent(found) ? found : undefined;
   } catch {
-    // After a line that a crash has torn, the next run went on where it ended.
-    const whole = line.lastIndexOf(BEGINNING);
+    // If a crash truncated a line, the next run appended its first event to that line.
+    const whole = line.lastIndexOf(LINE_PREFIX);
     return whole > 0 ? parseEvent(line.slice(whole)) : undefined;
   }
 }

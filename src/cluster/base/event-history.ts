@@ -1,23 +1,23 @@
 /**
- * The events that a node remembers: the last ones of all, and apart from them those of failovers. A service that
- * restarts each second fills the first part within minutes; how a node was lost the night before stays in the other.
+ * A node's in-memory event history: the most recent events and, separately, failover events. A service that restarts
+ * every second fills the first list within minutes, but last night's failover remains in the second.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 
-/** The last events, whatever they are about. */
+/** Number of recent events to retain. */
 export const KEPT = 2_000;
-/** Events of failovers that are kept when they are no longer among the last. */
+/** Number of failover events to retain after they drop out of the recent events. */
 export const KEPT_OF_FAILOVERS = 1_000;
 
 export interface EventHistory {
   add(event: ClusterEvent): void;
-  /** Puts events of earlier runs, oldest first, before those that are here. */
+  /** Inserts events of earlier runs, oldest first, before the existing events. */
   addEarlier(events: readonly ClusterEvent[]): void;
   /** Events with a higher sequence, oldest first. */
   after(sequence: number): readonly ClusterEvent[];
 }
 
-/** How a peer falls silent. These events come before its loss, and so before the failover has an id. */
+/** Events for missed heartbeats. They precede the loss of the peer, so the failover has no ID yet. */
 const SILENCE: ReadonlySet<string> = new Set(['peer.suspect', 'peer.late', 'peer.dead']);
 
 export function isSilence({ name }: ClusterEvent): boolean {
@@ -27,7 +27,7 @@ export function isSilence({ name }: ClusterEvent): boolean {
 export function createEventHistory(): EventHistory {
   let recent: ClusterEvent[] = [];
   let failovers: ClusterEvent[] = [];
-  /** Node that is lost -> id of the failover. */
+  /** Maps each lost node to its failover ID. */
   let lost = new Map<string, string>();
 
   function add(event: ClusterEvent): void {
@@ -39,7 +39,7 @@ export function createEventHistory(): EventHistory {
     if (failovers.length > KEPT_OF_FAILOVERS) failovers.shift();
   }
 
-  /** The event with the failover that it belongs to; marks what came before a loss. */
+  /** Tags the event with its failover. When a node is lost, also tags the events that led up to the loss. */
   function withFailover(event: ClusterEvent): ClusterEvent {
     const { name, node, failover } = event;
     if (node === undefined) return event;
@@ -60,7 +60,7 @@ export function createEventHistory(): EventHistory {
     }
   }
 
-  /** A fence that is tried all night says the same each time: the first time is kept. */
+  /** Fencing that is retried all night repeats the same message, so only the first occurrence is kept. */
   function isRepeated({ failover, message }: ClusterEvent): boolean {
     return failovers.some((event) => event.message === message && event.failover === failover);
   }

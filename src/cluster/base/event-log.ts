@@ -1,4 +1,4 @@
-/** The last events of this node: kept in memory for the API, appended to a bounded file, logged. */
+/** This node's recent events. They are kept in memory for the API, appended to a size-limited file, and logged. */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalogue.ts';
@@ -16,38 +16,38 @@ export interface EventLog {
   emit(event: EventFields, scope?: EventScope): void;
   /** The events of this run have a higher sequence. */
   readonly earlier: number;
-  /** Kept events with a higher sequence, oldest first. */
+  /** Returns retained events with a higher sequence number, oldest first. */
   after(sequence: number): readonly ClusterEvent[];
-  /** The same with those of earlier runs, as soon as they are read; a disk that hangs is not waited for. */
+  /** Like `after`, but includes earlier runs once their events are loaded. Does not wait for a hung disk. */
   recalled(after: number): readonly ClusterEvent[] | Promise<readonly ClusterEvent[]>;
   onEvent(listener: (event: ClusterEvent, scope: EventScope) => void): () => void;
-  /** Writes what is not in the file yet. Never rejects, and does not wait for a disk that hangs. */
+  /** Writes pending events to the file. Never rejects, and does not wait for a hung disk. */
   flush(): Promise<void>;
 }
 
-/** Delay before an event is written to the file: in a failover it would slow down every fsync of the ledger. */
+/** Writes are delayed because during a failover they would slow down every fsync of the ledger. */
 const WRITE_AFTER_MS = 1_000;
-/** Events that wait for the file: a disk that hangs must not fill the memory. */
-const MOST_WAITING = 20_000;
-/** How long anybody waits for a disk that does not answer. */
-const PATIENCE: Millis = 2_000;
+/** Limit on unwritten events, so that a hung disk cannot exhaust memory. */
+const MAX_PENDING = 20_000;
+/** Maximum wait for an unresponsive disk. */
+const DISK_TIMEOUT: Millis = 2_000;
 /**
- * Each start of the daemon counts from a number of its own. So the numbers grow before the file has been read, and where
- * it can't be read.
+ * Each daemon start has its own range of sequence numbers. The numbers therefore increase even before the file has been
+ * read, or if it is unreadable.
  */
 const PER_START = 1_000_000_000;
-/** The clock differs from the time that has passed by more than rounding: somebody has set it. */
-const LEAST_STEP: Millis = 100;
-/** Size at which a new file is begun; the old one stays beside it. */
+/** A larger difference between wall-clock and elapsed time is not rounding, but means that the clock was set. */
+const MIN_CLOCK_STEP: Millis = 100;
+/** Size at which the file is rotated. The previous file is kept. */
 const FILE_LIMIT_BYTES = 4 * 1024 * 1024;
 
 export interface EventLogDeps extends Pick<Host, 'clock' | 'files' | 'log'> {
   readonly path: string;
-  /** Number of this start of the daemon; absent: nothing was there before. */
+  /** The daemon's start counter; absent if there were no earlier runs. */
   readonly start?: number;
 }
 
-/** Begins to read what earlier runs have left; nothing waits for that. */
+/** Starts loading the events of earlier runs in the background. */
 export function createEventLog({ clock, files, log, path, start = 0 }: EventLogDeps): EventLog {
   const history = createEventHistory();
   const listeners = new Set<(event: ClusterEvent, scope: EventScope) => void>();
@@ -62,11 +62,11 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
 
   async function recall(): Promise<void> {
     const events = await readEvents(files, path, clock, (error) => {
-      log.warn({ error }, 'the events of before this start can not be read from their file');
+      log.warn({ error }, 'cannot read earlier events from the event file');
     });
     history.addEarlier(events);
     const last = events.at(-1)?.sequence ?? 0;
-    // The count of starts may have been lost.
+    // The start counter may have been lost.
     if (last > sequence) earlier = sequence = last;
     recalling = undefined;
   }
@@ -79,30 +79,30 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
       waiting = [];
       try {
         size ??= (await files.stat(path))?.size ?? 0;
-        if (size > FILE_LIMIT_BYTES) await beginFile();
+        if (size > FILE_LIMIT_BYTES) await rotate();
         await files.append(path, Buffer.from(text), { sync: false });
         size += text.length;
         failing = false;
       } catch (error) {
-        complain(error);
-        // Somebody may have removed the file.
+        logWriteError(error);
+        // The file may have been removed.
         size = undefined;
       }
     }
   }
 
-  /** The file before the last one goes: what it has of failovers is kept in a file of its own. */
-  async function beginFile(): Promise<void> {
+  /** Rotation discards the previous file, so failover events are first saved to a separate file. */
+  async function rotate(): Promise<void> {
     const failovers = history.after(0).filter(({ failover }) => failover !== undefined);
     const text = failovers.map((event) => `${JSON.stringify(event)}\n`).join('');
-    await files.writeDurably(failoverFile(path), Buffer.from(text)).catch(complain);
+    await files.writeDurably(failoverFile(path), Buffer.from(text)).catch(logWriteError);
     await files.rename(path, previousFile(path));
     size = 0;
   }
 
-  function complain(error: unknown): void {
-    // The log has the event, too; a full disk must not stop a failover.
-    if (!failing) log.warn({ error }, 'events can not be written to their file; they are in this log only');
+  function logWriteError(error: unknown): void {
+    // The event is also in the log, and a full disk must not block a failover.
+    if (!failing) log.warn({ error }, 'cannot write to the event file; events are recorded only in this log');
     failing = true;
   }
 
@@ -119,7 +119,7 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
     const ahead = at - clock.now();
     const step = ahead - (wallAhead ?? ahead);
     wallAhead = ahead;
-    return Math.abs(step) > LEAST_STEP ? Math.round(step) : 0;
+    return Math.abs(step) > MIN_CLOCK_STEP ? Math.round(step) : 0;
   }
 
   let recalling: Promise<void> | undefined = recall();
@@ -134,18 +134,18 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
       if (EVENTS.get(name)?.level === 'warning') log.warn({ event: name, ...rest }, message);
       else log.info({ event: name, ...rest }, message);
       waiting.push(`${JSON.stringify(event)}\n`);
-      if (waiting.length > MOST_WAITING) waiting.shift();
+      if (waiting.length > MAX_PENDING) waiting.shift();
       due ??= clock.after(WRITE_AFTER_MS, () => void writeAll());
       for (const listener of listeners) listener(event, scope);
     },
-    flush: () => Promise.race([writeAll(), pause(clock, PATIENCE)]),
+    flush: () => Promise.race([writeAll(), pause(clock, DISK_TIMEOUT)]),
     get earlier() {
       return earlier;
     },
     after: history.after,
     recalled(last) {
       if (recalling === undefined) return history.after(last);
-      return Promise.race([recalling, pause(clock, PATIENCE)]).then(() => history.after(last));
+      return Promise.race([recalling, pause(clock, DISK_TIMEOUT)]).then(() => history.after(last));
     },
     onEvent(listener) {
       listeners.add(listener);

@@ -1,10 +1,10 @@
-/** Questions that any member answers for itself, whether or not it coordinates. They travel as forwarded commands. */
+/** Queries that any member answers locally, whether or not it is the coordinator. They are sent as forwarded commands. */
 
 /** See fence-tests.ts. */
 export type FenceQuestion = 'fence-test-from-here' | 'who-are-you';
 /** See guests/commands.ts. */
 export type GuestQuestion = 'guests-here' | 'guests-fit-here';
-/** Asks whether a guest runs on that member, whoever started it. See guests/manager.ts. */
+/** Asks whether a guest is running on that member, regardless of who started it. See guests/manager.ts. */
 export const RUNNING_QUESTION = 'guest-runs-here';
 /** Asks for the text of a guest's definition; see guests/text-store.ts. */
 export const DEFINITION_QUESTION = 'guest-definition';
@@ -12,13 +12,13 @@ export const DEFINITION_QUESTION = 'guest-definition';
 export const STORE_QUESTION = 'guest-store';
 /** Asks a member to record its changes to a guest now; see guests/peers.ts. */
 export const SYNC_QUESTION = 'guest-sync';
-/** Hands an operator's decision about DRBD's data to the node that has the copy; see drbd/use-data.ts. */
+/** Passes an operator's decision about DRBD data to the node that has the copy; see drbd/use-data.ts. */
 export const USE_DATA_QUESTION = 'drbd-use-data';
-/** Has a member do something with its lockspaces; see lockspaces/orders.ts. */
+/** Asks a member to perform a lockspace operation; see lockspaces/orders.ts. */
 export const LOCKSPACES_QUESTION = 'lockspaces';
-/** Asks how the member and its host are; see node-doctor.ts. */
+/** Asks for the health of the member and its host; see node-doctor.ts. */
 export const DOCTOR_QUESTION = 'doctor';
-/** Has a member gather its part of a report, and hand it on in pieces; see report/desk.ts. */
+/** Asks a member to collect its part of a report and return it in chunks; see report/desk.ts. */
 export const REPORT_QUESTION = 'report';
 
 const MEMBER_QUESTIONS = [

@@ -1,4 +1,4 @@
-/** Everything that a node is created with. */
+/** The dependencies that a node is created with. */
 
 import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
@@ -22,34 +22,34 @@ export interface NodeDeps
   readonly config: ClusterConfig;
   readonly agents: AgentRegistry;
   readonly catalog: AgentCatalog;
-  /** How the watchdog timer of another node's BMC is read; the default is its fence driver. */
+  /** Reads the watchdog timer of another node's BMC. Defaults to that node's fence driver. */
   readonly readBmcTimer?: ReadBmcTimer;
   readonly events: EventLog;
   readonly runFolder: string;
-  /** Folder for data about guests that survives a reboot; absent where nothing is kept. */
+  /** Directory for persistent guest data; absent if none is stored. */
   readonly guestsFolder?: string;
-  /** File for the times when DRBD was in step; absent where nothing of that is stored. */
+  /** File that records when DRBD was last in sync; absent if this is not stored. */
   readonly inSyncPath?: string;
-  /** Folder where the firmware identifies this machine (DMI); absent: Linux's own. */
+  /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiFolder?: string;
   readonly drbd?: Drbd;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
     Pick<Host, 'commands' | 'files'> &
     Partial<Pick<Host, 'webhooks' | 'lockManager' | 'watchdogs'>>;
-  /** Ends this daemon and starts it again, after pending answers are sent; absent where that is impossible. */
+  /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
-  /** Leaves the cluster and reboots the host, after pending answers are sent; absent where that is impossible. */
+  /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
-  /** Source of cluster.xml: the first version and the way to others. `config` is the first as the daemon uses it. */
+  /** Provides the initial cluster.xml and access to other versions. `config` is the initial one as the daemon uses it. */
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;
-  /** Looks how this host is, for `picket doctor`; absent where nobody can tell. Never rejects, and never hangs. */
+  /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
   readonly lookAtHost?: () => Promise<HostFacts>;
-  /** Gathers this host's part of `picket report`; absent where that can't be done. */
+  /** Collects this host's part of `picket report`; absent if unsupported. */
   readonly gatherReport?: GatherReport;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */
   readonly guardUnits?: (units: ManagedUnits) => void;
-  /** Reads the key file again; absent where the keys never change. */
+  /** Rereads the key file; absent if the keys never change. */
   readonly rereadKeys?: () => Promise<ClusterKeys | KeyProblem>;
 }

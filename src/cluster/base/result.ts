@@ -1,4 +1,4 @@
-/** The result of a command that is not about the owner of a service. */
+/** Builds the result of a command that does not involve a service owner. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Advice, messageOf } from '#src/conditions/advise.ts';

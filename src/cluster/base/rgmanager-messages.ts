@@ -1,6 +1,6 @@
 /**
- * Numbered log lines of rgmanager, for people who grep for the numbers: an event carries them in the field `rgmanager`,
- * beside Picket's own message. Pure.
+ * rgmanager's numbered log lines, for users who grep for the numbers. An event carries the line in its `rgmanager`
+ * field, in addition to Picket's own message.
  */
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

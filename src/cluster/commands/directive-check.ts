@@ -1,4 +1,4 @@
-/** Checks operators' commands on services against the restrictions, and finds the node that `prefer` means. */
+/** Checks service commands against the active directives, and resolves the `prefer` option to a node. */
 
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -8,7 +8,7 @@ import { serviceId } from '#src/config/no-service.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
-/** Refusal during maintenance or a lock; undefined without. A move or restart would stop what could not start again. */
+/** Returns a refusal during maintenance or a lock. A move or restart would stop a service that could not start again. */
 export function directiveObjection(
   { directives }: Pick<Coordinator, 'directives'>,
   { verb }: ServiceCommand,
@@ -22,7 +22,7 @@ export function directiveObjection(
   return undefined;
 }
 
-/** The command with the preferred node as the wanted one, if that can take the service. */
+/** Makes the preferred node the target of the command, if that node can run the service. */
 export function withPreferred(
   { services }: Pick<Coordinator, 'services'>,
   command: ServiceCommand,

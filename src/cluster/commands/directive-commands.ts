@@ -1,8 +1,9 @@
 /**
- * Operators' restrictions, at the node where they are given: standby and online, lock and unlock, maintenance. The
- * coordinator has them stored by all members; any other node asks it, and goes on asking the next one if it is to wait.
+ * Handles operator directives on the node where they are issued: standby and online, lock and unlock, and maintenance.
+ * The coordinator replicates them to all members. Any other node forwards them to the coordinator and, if asked to
+ * wait, retries with the next coordinator.
  *
- * A restriction is accepted even without quorum, because an operator may be able to reach only that side of a split.
+ * A directive is accepted even without quorum, because an operator may be able to reach only that side of a split.
  */
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
@@ -26,29 +27,33 @@ export interface DirectiveCommandsDeps extends RebootCommandsDeps {
 }
 
 export interface DirectiveCommands {
-  /** Gives an operator's directive. Never rejects. */
+  /** Issues an operator directive. Never rejects. */
   say(command: RestrictCommand): Promise<CommandResult>;
-  /** Takes a directive as coordinator, also one that another node has forwarded. */
-  sayHere(command: Word): Promise<CommandResult>;
+  /** Handles a directive as coordinator, including one forwarded by another node. */
+  sayHere(command: DirectiveCommand): Promise<CommandResult>;
   readonly reboots: RebootCommands;
 }
 
-/** Any directive but a reboot: see reboot-commands.ts. */
-type Word = RestrictCommand & { readonly verb: Exclude<RestrictCommand['verb'], 'reboot'> };
+/** Any directive except a reboot, which reboot-commands.ts handles. */
+type DirectiveCommand = RestrictCommand & { readonly verb: Exclude<RestrictCommand['verb'], 'reboot'> };
 
 export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveCommands {
   const { clock } = deps;
   const reboots = createRebootCommands(deps);
 
-  async function sayHere(command: Word): Promise<CommandResult> {
+  async function sayHere(command: DirectiveCommand): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
     return coordinator.told(await record(coordinator, command));
   }
 
-  async function record(coordinator: Coordinator, command: Word): Promise<CommandResult> {
+  async function record(coordinator: Coordinator, command: DirectiveCommand): Promise<CommandResult> {
     const { directives } = coordinator;
-    const word = (on: boolean): DirectiveRecord => ({ on, who: command.who ?? '', since: clock.wall() });
+    const directiveRecord = (on: boolean): DirectiveRecord => ({
+      on,
+      who: command.who ?? '',
+      since: clock.wall(),
+    });
     switch (command.verb) {
       case 'standby':
       case 'online': {
@@ -56,29 +61,26 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
         if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
         return command.verb === 'standby'
           ? standby(coordinator, node, command)
-          : online(coordinator, node, word(false));
+          : online(coordinator, node, directiveRecord(false));
       }
       case 'lock':
       case 'unlock': {
         const on = command.verb === 'lock';
-        const { already, inForce } = directives.say(LOCK, word(on));
+        const { already, inForce } = directives.say(LOCK, directiveRecord(on));
         if (!(await inForce)) return viewChanged();
-        if (already) return result('SUCCESS', `the cluster is ${on ? 'locked' : 'not locked'} already`);
-        const said = on
-          ? 'the cluster is locked: nothing is started until picket unlock'
+        if (already) return result('SUCCESS', `the cluster is already ${on ? 'locked' : 'unlocked'}`);
+        const response = on
+          ? 'the cluster is locked: no service will start until you run picket unlock'
           : 'the cluster is unlocked';
-        return result('SUCCESS', said);
+        return result('SUCCESS', response);
       }
       case 'maintenance-on':
       case 'maintenance-off': {
         const on = command.verb === 'maintenance-on';
-        const { already, inForce } = directives.say(MAINTENANCE, word(on));
+        const { already, inForce } = directives.say(MAINTENANCE, directiveRecord(on));
         if (!(await inForce)) return viewChanged();
-        if (already) return result('SUCCESS', `maintenance is ${on ? 'on' : 'off'} already`);
-        return result(
-          'SUCCESS',
-          on ? MAINTENANCE_BEGINS : 'maintenance is over: services are looked after again',
-        );
+        if (already) return result('SUCCESS', `maintenance is already ${on ? 'on' : 'off'}`);
+        return result('SUCCESS', on ? MAINTENANCE_BEGINS : 'maintenance is off: services are managed again');
       }
     }
   }
@@ -88,37 +90,37 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     { id, name }: NodeConfig,
     { who = '', wait, stop }: RestrictCommand,
   ): Promise<CommandResult> {
-    const word = { on: true, who, since: clock.wall(), ...(stop === true && { stop }) };
-    if (!(await directives.say(standbyKey(id), word).inForce)) return viewChanged();
+    const directiveRecord = { on: true, who, since: clock.wall(), ...(stop === true && { stop }) };
+    if (!(await directives.say(standbyKey(id), directiveRecord).inForce)) return viewChanged();
     const left = wait === true ? await drain.done(id) : drain.left(id);
     if (left === undefined) return viewChanged();
     if (directives.standby(id) === undefined)
-      return result('FAIL', `${name} has been set online again meanwhile`);
+      return result('FAIL', `${name} was set online again before the command completed`);
     return wait === true ? emptied(name, left) : begun(name, left);
   }
 
   async function online(
     { directives, letIn, rebooting, view }: Coordinator,
     { id, name }: NodeConfig,
-    word: DirectiveRecord,
+    directiveRecord: DirectiveRecord,
   ): Promise<CommandResult> {
     if (rebooting.isGoing(id)) {
-      if (!(await directives.say(standbyKey(id), word).inForce)) return viewChanged();
-      const back = 'it takes services again by itself when it is back';
-      return result('FAIL', `${name} leaves already and reboots: ${back}`);
+      if (!(await directives.say(standbyKey(id), directiveRecord).inForce)) return viewChanged();
+      const back = 'it will accept services again automatically when it rejoins';
+      return result('FAIL', `${name} is already leaving to reboot; ${back}`);
     }
-    const invitation = deps.loops().invite(id, word.who);
+    const invitation = deps.loops().invite(id, directiveRecord.who);
     if (invitation !== undefined && !(await letIn(id, invitation))) return viewChanged();
-    const words = [standbyKey(id), rebootKey(id)].map((key) => directives.say(key, word));
-    const inForce = await Promise.all(words.map((said) => said.inForce));
+    const updates = [standbyKey(id), rebootKey(id)].map((key) => directives.say(key, directiveRecord));
+    const inForce = await Promise.all(updates.map((response) => response.inForce));
     if (inForce.includes(false)) return viewChanged();
     if (invitation !== undefined)
-      return result('SUCCESS', `${name} is let in: the fences of before count no more`);
-    if (words.every(({ already }) => already)) return result('SUCCESS', `${name} is not in standby`);
+      return result('SUCCESS', `${name} is admitted: its earlier fences no longer count against it`);
+    if (updates.every(({ already }) => already)) return result('SUCCESS', `${name} is not in standby`);
     const isMember = view.members.some((member) => member.id === id);
     return result(
       'SUCCESS',
-      `${name} is online: it takes services again${isMember ? '' : ' when it is back'}`,
+      `${name} is online and ${isMember ? 'accepts services again' : 'will accept services again when it rejoins'}`,
     );
   }
 
@@ -126,22 +128,22 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     sayHere,
     reboots,
     async say(command) {
-      if (!isWord(command)) return reboots.say(command);
+      if (!isDirectiveCommand(command)) return reboots.say(command);
       const deadline = clock.now() + FORWARD_MS;
       for (;;) {
         const here = deps.coordinator() !== undefined;
-        const said = here ? await sayHere(command) : await deps.forward('restrict', command);
-        // The directive is in the ledger, or is given again to the next coordinator: both come to the same.
-        if (said.code !== 'AGAIN' || command.wait !== true || clock.now() >= deadline) return said;
+        const response = here ? await sayHere(command) : await deps.forward('restrict', command);
+        // Retrying is safe: the result is the same whether or not the directive is already in the ledger.
+        if (response.code !== 'AGAIN' || command.wait !== true || clock.now() >= deadline) return response;
         await deps.nextChange();
       }
     },
   };
 }
 
-function isWord(command: RestrictCommand): command is Word {
+function isDirectiveCommand(command: RestrictCommand): command is DirectiveCommand {
   return command.verb !== 'reboot';
 }
 
 const MAINTENANCE_BEGINS =
-  'maintenance begins: no service is monitored, recovered, moved, started or stopped; a lost node is still fenced';
+  'maintenance is on: services are not monitored, recovered, moved, started or stopped; a lost node is still fenced';

@@ -1,4 +1,4 @@
-/** Carries out operators' commands on services, as coordinator: by turns, and within the restrictions. */
+/** Executes service commands on the coordinator, in order and subject to the active directives. */
 
 import { nameOfNode } from '#src/config/node-names.ts';
 import { withPreferred } from './directive-check.ts';
@@ -11,7 +11,7 @@ export function createCommandDispatcher(deps: ServiceCommandsDeps): CommandDispa
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);
   const queue = createCommandQueue({
-    // The preferred node is chosen when the command's turn has come: it may have come by then, or gone.
+    // The preferred node is resolved when the command starts, because the node may have joined or left by then.
     run: async (command, overruled) =>
       coordinator.told(await commands.run(withPreferred(coordinator, command), overruled)),
     entry: (service) => coordinator.services.entry(service),

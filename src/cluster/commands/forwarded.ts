@@ -1,4 +1,4 @@
-/** Operators' commands that this node passed on to the coordinator and that are not answered yet, for its status. */
+/** Tracks pending operator commands that this node forwarded to the coordinator, so that its status can show them. */
 
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -7,24 +7,24 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import { commandText } from './queue.ts';
 
 export interface ForwardedCommands {
-  /** Lists the command in `waits` until `result` is there. */
+  /** Lists the command in `waits` until `result` settles. */
   track(command: ServiceCommand, result: Promise<CommandResult>): Promise<CommandResult>;
   waits(): readonly Condition[];
 }
 
 export function createForwardedCommands(clock: Clock): ForwardedCommands {
-  const asked = new Map<
+  const pending = new Map<
     Promise<CommandResult>,
     { readonly command: ServiceCommand; readonly since: Millis }
   >();
   return {
     track(command, result) {
-      asked.set(result, { command, since: clock.wall() });
-      void result.finally(() => asked.delete(result));
+      pending.set(result, { command, since: clock.wall() });
+      void result.finally(() => pending.delete(result));
       return result;
     },
     waits: () =>
-      [...asked.values()].map(({ command, since }) =>
+      [...pending.values()].map(({ command, since }) =>
         condition('command.forwarded', { command: commandText(command), since }),
       ),
   };

@@ -1,8 +1,8 @@
 /**
- * Operators' commands on nodes: to fence one, and to confirm that one is down.
+ * Operator commands that fence a node or confirm that it is down.
  *
- * Only the coordinator records that a node is down: other members may have a change on disk a moment earlier, and an
- * operator acts on the word "recorded".
+ * Only the coordinator reports that a node is recorded as down. Other members may have the change on disk slightly
+ * before it is committed, and operators rely on the word "recorded".
  */
 
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
@@ -45,92 +45,92 @@ export interface NodeCommandsDeps
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
 }
 
-/** How long a fence device may take to say whether the node has power, before it counts as one that can't be read. */
-const READ_WITHIN_MS: Millis = 10_000;
+/** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
+const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 
 export interface NodeCommands {
   fence(command: FenceCommand): Promise<CommandResult>;
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
   wish(node: NodeId): FenceWish | undefined;
   whyWished(node: NodeId): WhyFenced | undefined;
-  /** Whether an operator has this incarnation fenced: it must be no member. */
+  /** Whether an operator has requested fencing of this incarnation, which excludes it from membership. */
   bars(peer: Member): boolean;
-  /** Drops requested fences that the new active view must not carry out. */
+  /** Drops fence requests that the new active view must not execute. */
   viewFormed(): void;
-  /** Nodes confirmed down in this start-up, if that counts in a view of `acceptances`, with the reason to record. */
+  /** Nodes confirmed down during this startup, with the reason to record, if valid in a view of `acceptances`. */
   confirmed(acceptances: readonly Acceptance[]): ReadonlyMap<NodeId, string>;
   /** Drops commands about earlier incarnations of a peer that is up. */
   seen(peer: NodeId, incarnation: Incarnation | undefined): void;
 }
 
-interface Asked {
+interface FenceRequest {
   readonly incarnation: Incarnation | undefined;
   readonly wish: FenceWish;
-  /** The cluster's own reason; undefined when an operator asked. */
+  /** The cluster's own reason; undefined if an operator made the request. */
   readonly why: string | undefined;
-  /** Id of the node's last fence when this one was asked for. */
+  /** ID of the node's last fence at the time of this request. */
   readonly before: string | undefined;
 }
 
 export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
-  const asked = new Map<NodeId, Asked>();
+  const requests = new Map<NodeId, FenceRequest>();
   const confirmed = new Map<NodeId, DownConfirmation>();
 
   async function fenceHere(node: NodeConfig, { action: wish, why }: FenceCommand): Promise<CommandResult> {
     const membership = deps.membership();
     const { activeView, ledger } = membership.agreement;
     if (activeView === undefined) return notYet(node);
-    if (deviceMethods(node).length === 0) return nothingToSwitch(node);
+    if (deviceMethods(node).length === 0) return noFenceDevice(node);
     const record = nodeRecord(ledger, node.id);
     if (record.standing !== 'member' && record.standing !== 'lost' && record.standing !== 'held') {
       const standing = `${record.standing}: ${record.why}`;
-      const wayOut =
+      const remedy =
         record.standing === 'fenced'
-          ? 'it is recorded as off; switch it on with its BMC or power button'
-          : 'its power is not touched';
-      return result('INVAL', `${node.name} is no member (${standing}): ${wayOut}`);
+          ? 'It is recorded as off; power it on with its BMC or power button'
+          : 'Its power state was not changed';
+      return result('INVAL', `${node.name} is not a member (${standing}). ${remedy}`);
     }
     const alone = quorumWithout(node.id);
-    if (!alone.quorate) return lapsed(node, alone);
+    if (!alone.quorate) return noQuorum(node, alone);
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
-    const mine = { incarnation, wish, why, before: lastFenceOf(ledger, node.id)?.id };
-    // A barred node drops out of the next view and so becomes lost: there is one way to be fenced.
-    asked.set(node.id, mine);
+    const request = { incarnation, wish, why, before: lastFenceOf(ledger, node.id)?.id };
+    // A barred node drops out of the next view and becomes lost, so all fencing takes the same path.
+    requests.set(node.id, request);
     membership.consider();
-    return outcome(node, mine);
+    return outcome(node, request);
   }
 
-  /** Refuses to fence without a view: others may be in one with that node. */
+  /** Refuses to fence without a view, because other nodes may be in a view with the target. */
   function notYet(node: NodeConfig): CommandResult {
-    const alive = sightOf(node);
-    const why = `this node is in no view yet, and fences nobody before that`;
-    if (alive !== undefined) return result('QUORUM', `${why}; ${alive.what}: see picket status`);
+    const alive = signOfLifeOf(node);
+    const why = `this node has not joined a view yet, so it cannot fence other nodes`;
+    if (alive !== undefined) return result('QUORUM', `${why}; ${alive.what}; see picket status`);
     const down = confirmDown(node.name);
     return result(
       'QUORUM',
-      advise`${why}. To go on without ${node.name}, switch it off with its BMC or power button, then: ${down}`,
+      advise`${why}. To continue without ${node.name}, power it off with its BMC or power button, then run: ${down}`,
     );
   }
 
-  function nothingToSwitch({ name, fence }: NodeConfig): CommandResult {
+  function noFenceDevice({ name, fence }: NodeConfig): CommandResult {
     if (fence.length === 0) return result('INVAL', `${name} has no fence method in cluster.xml`);
-    const message = `${name} has no fence device: only its own watchdog resets it, when it is not heard any more`;
-    return result('INVAL', `${message}; picket standby ${name} gives its services away`);
+    const message = `${name} has no fence device and is reset only by its own watchdog, when its heartbeats stop`;
+    return result('INVAL', `${message}; to move its services away, run picket standby ${name}`);
   }
 
-  function lapsed(node: NodeConfig, { reason }: QuorumVerdict): CommandResult {
-    const message = `without ${node.name} there is no quorum (${reason}), and then nobody is fenced`;
-    return result('QUORUM', `${message}: its power is not touched`);
+  function noQuorum(node: NodeConfig, { reason }: QuorumVerdict): CommandResult {
+    const message = `without ${node.name} there is no quorum (${reason}), and fencing requires quorum`;
+    return result('QUORUM', `${message}; its power state was not changed`);
   }
 
-  /** Quorum of the active view without that node. A witness may help. */
+  /** Evaluates the quorum of the active view without that node, allowing for the witness. */
   function quorumWithout(node: NodeId): QuorumVerdict {
     const members = deps.membership().agreement.activeView?.members ?? [];
     const others = members.map(({ id }) => id).filter((id) => id !== node);
     return judgeQuorum(votesOf(deps.config()), others, true);
   }
 
-  async function outcome(node: NodeConfig, mine: Asked): Promise<CommandResult> {
+  async function outcome(node: NodeConfig, request: FenceRequest): Promise<CommandResult> {
     const deadline = deps.clock.now() + FORWARD_MS;
     while (deps.clock.now() < deadline) {
       await deps.nextChange();
@@ -141,8 +141,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       if (coordinator === undefined && activeView !== undefined && activeView.epoch.proposer !== node.id) {
         return deps.forward('fence', {
           node: node.name,
-          action: mine.wish,
-          ...(mine.why === undefined ? {} : { why: mine.why }),
+          action: request.wish,
+          ...(request.why === undefined ? {} : { why: request.why }),
         });
       }
       const ledger = ledgerInForce(agreement);
@@ -152,48 +152,50 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       }
       const state = coordinator?.fences.job(node.id)?.state;
       if (state?.what === 'backing-off') {
-        return result(
-          'FAIL',
-          `fencing ${node.name} failed: ${state.lastError}; it is tried again until it succeeds`,
-        );
+        return result('FAIL', `fencing ${node.name} failed: ${state.lastError}; retrying until it succeeds`);
       }
-      if (asked.get(node.id) !== mine && activeView !== undefined) return wishIsOver(node, mine, ledger);
+      if (requests.get(node.id) !== request && activeView !== undefined)
+        return requestDropped(node, request, ledger);
     }
     return result('AGAIN', `${node.name} is not fenced yet; see picket status`);
   }
 
-  /** Answer when the fence is no longer wanted: the node was restarted since, or there is no quorum to fence it. */
-  function wishIsOver(node: NodeConfig, { before }: Asked, ledger: Ledger): CommandResult {
+  /** The result when the request was dropped because the node restarted or there is no quorum to fence it. */
+  function requestDropped(node: NodeConfig, { before }: FenceRequest, ledger: Ledger): CommandResult {
     const last = lastFenceOf(ledger, node.id);
     if (last !== undefined && last.id !== before && last.record.state === 'fenced') {
-      return result(
-        'SUCCESS',
-        `${node.name} was fenced with ${last.record.method} and has been started again`,
-      );
+      return result('SUCCESS', `${node.name} was fenced with ${last.record.method} and has restarted`);
     }
     const alone = quorumWithout(node.id);
-    if (!alone.quorate) return lapsed(node, alone);
-    return result('AGAIN', `${node.name} was restarted before it was fenced: see picket status`);
+    if (!alone.quorate) return noQuorum(node, alone);
+    return result('AGAIN', `${node.name} restarted before it was fenced; see picket status`);
   }
 
-  /** Notes the confirmation, as there is no ledger yet: it goes into the view that it lets this node form. */
+  /** There is no ledger yet, so the confirmation is kept in memory and recorded in the view that it allows to form. */
   async function confirmAtStartUp(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
     const { agreement } = deps.membership();
     const peers = deps.membership().peers();
     const heard = peers.flatMap(({ id, incarnation, state }) =>
       incarnation !== undefined && isHeard(state) ? { id, incarnation } : [],
     );
-    confirmed.set(node.id, { why: wordsOf(command), knew: namedStarts(agreement, node.id), heard });
+    confirmed.set(node.id, {
+      why: confirmationReason(command),
+      knew: namedStarts(agreement, node.id),
+      heard,
+    });
     deps.membership().confirmDown(node.id);
     const deadline = deps.clock.now() + deps.config().heartbeat.deadtime;
     while (deps.clock.now() < deadline) {
       await deps.nextChange();
       if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
     }
-    return result('AGAIN', `noted, but not stored yet, as this node still waits: see picket status`);
+    return result(
+      'AGAIN',
+      `confirmation accepted but not stored yet, because this node is still waiting; see picket status`,
+    );
   }
 
-  /** Has the coordinator answer: what this node has stored says nothing of the others. */
+  /** Only the coordinator can answer, because this node does not know what the other members have stored. */
   async function confirmInView(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return deps.forward('confirm-down', command);
@@ -202,28 +204,28 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const recorded = nodeRecord(ledgerInForce(deps.membership().agreement), node.id);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded))
       return recordedAsDown(node, recorded.why);
-    const why = wordsOf(command);
+    const why = confirmationReason(command);
     const inForce = coordinator.fences.confirmDown(node.id, why);
     if (inForce === undefined)
       return result('INVAL', `${node.name} is not lost: there is nothing to confirm`);
     if (await inForce) return recordedAsDown(node, why);
-    return result('AGAIN', 'the view changed before that was stored; see picket status');
+    return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
   }
 
-  function sightOf(node: NodeConfig): SignOfLife | undefined {
+  function signOfLifeOf(node: NodeConfig): SignOfLife | undefined {
     const membership = deps.membership();
     const { activeView: view } = membership.agreement;
     return signOfLife(node.id, { self: deps.self, config: deps.config(), peers: membership.peers(), view });
   }
 
   function aliveObjection(node: NodeConfig): CommandResult | undefined {
-    const sign = sightOf(node);
+    const sign = signOfLifeOf(node);
     if (sign === undefined) return undefined;
-    const wayOut = sign.wayOut.text === '' ? advise`` : advise`. To have it back: ${sign.wayOut}`;
-    return result('INVAL', advise`${sign.what}; nothing was recorded${wayOut}`);
+    const remedy = sign.wayOut.text === '' ? advise`` : advise`. To bring it back: ${sign.wayOut}`;
+    return result('INVAL', advise`${sign.what}; nothing was recorded${remedy}`);
   }
 
-  /** Objection if the node was there while its power was read: the operator's word is about the time before. */
+  /** Objects if the node was alive while its power state was being read, which makes the confirmation outdated. */
   function heardSince(node: NodeConfig, since: Millis): CommandResult | undefined {
     const peer = deps
       .membership()
@@ -233,11 +235,11 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (silentFor >= deps.clock.now() - since) return undefined;
     return result(
       'AGAIN',
-      `${node.name} was heard meanwhile; nothing was recorded. Make sure again that it is off`,
+      `${node.name} sent a heartbeat during the check; nothing was recorded. Verify again that it is off`,
     );
   }
 
-  /** Objection if the node has power, and others would take over from it. Read once, by the coordinator if any. */
+  /** Objects if the node is powered on and its services would be taken over. Checked once, by the coordinator if any. */
   async function poweredObjection(
     node: NodeConfig,
     { althoughPowerIsOn }: ConfirmDownCommand,
@@ -245,22 +247,24 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const { activeView, ledger } = deps.membership().agreement;
     const record = nodeRecord(ledger, node.id);
     const isGone = deps.coordinator() !== undefined && mayBeConfirmed(record);
-    // Only the hosts of lost nodes are pinged all along.
+    // Only the hosts of lost nodes are pinged continuously.
     const isUnwatched = isGone && record.standing !== 'lost';
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
     const [device, address] = await Promise.all([
-      readsOn(deps.ports, node, READ_WITHIN_MS),
-      // One that was silent until now is not asked: that would take a second more.
+      readsOn(deps.ports, node, POWER_READ_TIMEOUT_MS),
+      // A host that has not replied so far is not pinged again, which would take another second.
       isUnwatched || deps.hosts().answering().has(node.id) ? deps.hosts().ask(node.id) : undefined,
     ]);
     if (device === undefined && address === undefined) return undefined;
     const sign =
-      device === undefined ? `answers ping at ${address}` : `has power, as its fence device ${device} reads`;
+      device === undefined
+        ? `replies to ping at ${address}`
+        : `is powered on according to its fence device ${device}`;
     const seen = `${node.name} ${sign}; nothing was recorded`;
     const again = confirmDown(node.name, '--although-power-is-on');
     return result(
       'INVAL',
-      advise`${seen}. Switch it off; or, if you have seen that it is off and ${device === undefined ? 'another host answers' : 'the device is wrong'}: ${again}`,
+      advise`${seen}. Power it off. If you have verified that it is off and ${device === undefined ? 'another host is replying' : 'the device is wrong'}, run: ${again}`,
     );
   }
 
@@ -269,10 +273,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       const node = deps.config().nodes.find(({ name }) => name === command.node);
       if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
       if (node.id === deps.self) {
-        return result('INVAL', 'a node does not fence itself: give the command on another node');
+        return result('INVAL', 'a node cannot fence itself: run the command on another node');
       }
       const view = deps.membership().agreement.activeView;
-      // The coordinator carries out the fence; when it is the target, this node takes its place.
+      // The coordinator performs the fencing. If it is the target, this node replaces it.
       if (view !== undefined && deps.coordinator() === undefined && view.epoch.proposer !== node.id) {
         return deps.forward('fence', command);
       }
@@ -291,33 +295,33 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
       return confirmAtStartUp(node, command);
     },
-    wish: (node) => asked.get(node)?.wish,
+    wish: (node) => requests.get(node)?.wish,
     whyWished(node) {
-      const fence = asked.get(node);
+      const fence = requests.get(node);
       if (fence === undefined) return undefined;
       const { why, wish } = fence;
       return why === undefined
-        ? { text: 'an operator asked for its fence', wish }
+        ? { text: 'an operator requested fencing', wish }
         : { text: why, wish: undefined };
     },
     bars(peer) {
-      const fence = asked.get(peer.id);
+      const fence = requests.get(peer.id);
       return fence !== undefined && sameIncarnation(fence.incarnation, peer.incarnation);
     },
     viewFormed() {
-      // A fence that lacked quorum is not carried out unasked when quorum is back.
-      for (const id of [...asked.keys()]) if (!quorumWithout(id).quorate) asked.delete(id);
+      // A request that lacked quorum must not be executed unexpectedly when quorum returns.
+      for (const id of [...requests.keys()]) if (!quorumWithout(id).quorate) requests.delete(id);
     },
     confirmed: (acceptances) => validConfirmations(confirmed, acceptances, deps.self),
     seen(peer, incarnation) {
-      const fence = asked.get(peer);
-      if (fence !== undefined && !sameIncarnation(fence.incarnation, incarnation)) asked.delete(peer);
+      const fence = requests.get(peer);
+      if (fence !== undefined && !sameIncarnation(fence.incarnation, incarnation)) requests.delete(peer);
       confirmed.delete(peer);
     },
   };
 }
 
-function wordsOf({ who }: ConfirmDownCommand): string {
+function confirmationReason({ who }: ConfirmDownCommand): string {
   return `confirmed down by ${who}`;
 }
 

@@ -1,4 +1,4 @@
-/** Objections to operators' commands on services whose state would allow them: for service-commands.ts. */
+/** Reasons to refuse a service command even though the service's state allows it. Used by service-commands.ts. */
 
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
@@ -13,7 +13,7 @@ import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
 export interface Refused {
   readonly code: ResultCode;
   readonly message: string;
-  /** Commands that the message proposes, as data. */
+  /** The commands suggested in the message, as data. */
   readonly steps?: readonly Step[];
 }
 
@@ -22,7 +22,7 @@ type Services = Pick<
   'ranks' | 'entry' | 'index' | 'isPassing' | 'migratable' | 'keptByStandby'
 >;
 
-/** First objection to the command; undefined when there is none. `owner`: the node that has the service. */
+/** Returns the first objection to the command, if any. `owner` is the service's current node. */
 export function findObjection(
   services: Services,
   id: string,
@@ -34,20 +34,20 @@ export function findObjection(
       return targetObjection(services, id, event) ?? dependencyObjection(services, id);
     case 'relocate':
       return (
-        frozenAbove(services, id) ??
+        frozenDependent(services, id) ??
         targetObjection(services, id, event) ??
         relocateObjection(services, id, event, owner)
       );
     case 'migrate':
       return (
-        frozenAbove(services, id) ??
+        frozenDependent(services, id) ??
         migrationObjection(services, id, event) ??
         targetObjection(services, id, event)
       );
     case 'stop':
     case 'disable':
     case 'restart':
-      return frozenAbove(services, id);
+      return frozenDependent(services, id);
     case 'convalesce':
     case 'freeze':
     case 'thaw':
@@ -62,17 +62,17 @@ function targetObjection(
 ): Refused | undefined {
   if (target === 0) return undefined;
   const rank = services.ranks(id, { withGroup: type === 'relocate' }).find((one) => one.node === target);
-  if (rank === undefined) return { code: 'NODE', message: `node ${target} can't take ${id}` };
+  if (rank === undefined) return { code: 'NODE', message: `node ${target} cannot run ${id}` };
   if (rank.eligible || rank.passing) return undefined;
   const isKept = services.keptByStandby(id).includes(rank.name);
   return {
     code: obstacleCode(rank.obstacle),
-    message: `${rank.name} can't take ${id}: ${rank.reasons.join('; ')}`,
+    message: `${rank.name} cannot run ${id}: ${rank.reasons.join('; ')}`,
     ...(isKept && { steps: [picket('online', rank.name)] }),
   };
 }
 
-/** Objection to the migration of a service that can't migrate: the same code as rgmanager's. */
+/** Objects if the service does not support migration, with the same result code as rgmanager. */
 function migrationObjection(
   services: Services,
   id: string,
@@ -82,14 +82,14 @@ function migrationObjection(
   const service = index.find(id);
   const found = service === undefined ? undefined : migratable(service);
   if (found === undefined || found.can) return undefined;
-  const why = `${id} can't migrate: ${found.why}`;
-  const there = services.ranks(id, { withGroup: true }).find(({ node }) => node === target);
-  if (there?.eligible !== true) return { code: 'INVAL', message: why };
-  const move = picket('relocate', id, there.name);
-  return { code: 'INVAL', ...messageOf(advise`${why}; to move it with a stop: ${move}`) };
+  const why = `${id} cannot migrate: ${found.why}`;
+  const targetRank = services.ranks(id, { withGroup: true }).find(({ node }) => node === target);
+  if (targetRank?.eligible !== true) return { code: 'INVAL', message: why };
+  const move = picket('relocate', id, targetRank.name);
+  return { code: 'INVAL', ...messageOf(advise`${why}; to stop it and start it on that node, run: ${move}`) };
 }
 
-/** Objection when a dependency stays down until somebody acts: then nothing is recorded, as with rgmanager. */
+/** Objects if a dependency stays down until an operator intervenes. As in rgmanager, nothing is recorded then. */
 function dependencyObjection(services: Services, id: string): Refused | undefined {
   const { index } = services;
   const service = index.find(id);
@@ -102,11 +102,13 @@ function dependencyObjection(services: Services, id: string): Refused | undefine
     if (entries.some(({ state, held }) => state !== 'disabled' && !isStuck(state) && !held)) continue;
     const states = [...new Set(entries.map(({ state }) => state))].join(', ');
     const what = `${id} depends on ${name}, which is ${states}`;
-    // A stuck service takes no enable: its own status says what comes before that.
+    // A stuck service cannot be enabled. Its own status explains what to do first.
     const stuck = entries.length > 0 && entries.every(({ state }) => isStuck(state));
     const first = stuck ? picket('explain', name) : picket('enable', name);
-    const said = stuck ? advise`${what}: see ${first}` : advise`${what}: enable that first (${first})`;
-    return { code: 'DEPEND', ...messageOf(said) };
+    const advice = stuck
+      ? advise`${what}: see ${first}`
+      : advise`${what}: enable the dependency first (${first})`;
+    return { code: 'DEPEND', ...messageOf(advice) };
   }
   return undefined;
 }
@@ -116,17 +118,17 @@ function isStuck(state: string): boolean {
 }
 
 /** Objection when the command would wait for a frozen service, which only an operator may touch. */
-function frozenAbove({ index, entry }: Services, id: string): Refused | undefined {
+function frozenDependent({ index, entry }: Services, id: string): Refused | undefined {
   const owner = entry(id)?.owner ?? 0;
   if (owner === 0) return undefined;
   const frozen = index.dependents(id).find((one) => entry(one.id)?.owner === owner && entry(one.id)?.frozen);
   if (frozen === undefined) return undefined;
   const thaw = picket('thaw', frozen.id);
-  const said = advise`${frozen.id} depends on ${id} and is frozen: thaw it first (${thaw})`;
-  return { code: 'DEPEND', ...messageOf(said) };
+  const advice = advise`${frozen.id} depends on ${id} and is frozen: thaw it first (${thaw})`;
+  return { code: 'DEPEND', ...messageOf(advice) };
 }
 
-/** Objection when no other node can take the service: its stop would cost downtime for nothing. */
+/** Objects if no other node can run the service, because stopping it would cause needless downtime. */
 function relocateObjection(
   services: Services,
   id: string,
@@ -136,10 +138,10 @@ function relocateObjection(
   if (target !== 0 || owner === 0) return undefined;
   const others = services.ranks(id, { avoid: owner, withGroup: true }).filter(({ node }) => node !== owner);
   if (others.some(({ eligible }) => eligible)) return undefined;
-  return { code: commonCode(others), message: `no other node can take ${id}: ${explain(others).join('; ')}` };
+  return { code: commonCode(others), message: `no other node can run ${id}: ${explain(others).join('; ')}` };
 }
 
-/** Code of the rule that keeps the service off all nodes that are there, if it is one rule; else DOMAIN. */
+/** Returns the code of the rule that excludes all online nodes if there is a single such rule, or else DOMAIN. */
 export function commonCode(ranks: readonly NodeRank[]): ResultCode {
   const [first, ...more] = new Set(ranks.map(({ obstacle }) => obstacle).filter((one) => one !== 'member'));
   const isRelation = first === 'exclusive' || first === 'depend' || first === 'apart' || first === 'together';

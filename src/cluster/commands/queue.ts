@@ -1,7 +1,7 @@
 /**
- * Operators' commands on one service take turns, at its coordinator: a command waits until those before it are done,
- * and one that is the same as the last joins it. A stop or a disable does not wait but interrupts the command in
- * progress; commands that wait for their turn then are not begun any more.
+ * The coordinator's per-service queue of operator commands. A command waits for earlier ones to finish, and a command
+ * identical to the last one shares its result. Stop and disable do not wait: they interrupt the running command and
+ * cancel the queued ones.
  */
 
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
@@ -14,21 +14,21 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface CommandQueueDeps {
-  /** Carries out a command. `overruled`: the answer if a later one came before the service took it; see Overruled. */
+  /** Executes a command. `overruled` supplies the result if it is superseded before the service accepts it. */
   readonly run: (command: ServiceCommand, overruled: Overruled) => Promise<CommandResult>;
   readonly entry: (service: string) => ServiceEntry | undefined;
   readonly nodeName: (id: number) => string;
   readonly clock: Clock;
 }
 
-/** The result of a command that must not be begun any more, since a stop or a disable has come after it. */
+/** Returns the result of a command that must not start because a later stop or disable superseded it. */
 export type Overruled = () => CommandResult | undefined;
 
 export interface CommandQueue {
   run(command: ServiceCommand): Promise<CommandResult>;
-  /** The commands that are not done yet, oldest first. */
+  /** The unfinished commands, oldest first. */
   waits(): readonly Condition[];
-  /** Begins nothing more, as the view has ended. */
+  /** Stops starting commands because the view has ended. */
   stop(): void;
 }
 
@@ -44,10 +44,11 @@ interface Item {
 
 const INTERRUPTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['stop', 'disable']);
 
-export const VIEW_CHANGED = 'the view changed meanwhile; what was recorded goes on: see picket status';
+export const VIEW_CHANGED =
+  'the view changed during the command; any recorded change still takes effect; see picket status';
 
 export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
-  const lines = new Map<string, Item[]>();
+  const queues = new Map<string, Item[]>();
   let stopped = false;
 
   async function begin(item: Item): Promise<void> {
@@ -61,11 +62,11 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
     );
   }
 
-  /** Ends the commands before a stop or disable: none of them must be done after the operator's last one. */
-  function supersede(line: readonly Item[], by: ServiceCommand): void {
-    for (const item of line) {
-      const message = `${commandText(item.command)} was not begun: ${commandText(by)} came after it`;
-      // A command whose turn has come may still wait for a transition of the service.
+  /** Cancels the commands that precede a stop or disable, so that none takes effect after the operator's last one. */
+  function supersede(queue: readonly Item[], by: ServiceCommand): void {
+    for (const item of queue) {
+      const message = `${commandText(item.command)} was canceled by a later command: ${commandText(by)}`;
+      // A command that has been dequeued may still be waiting for a transition of the service.
       item.overruled ??= { code: 'FAIL', message, owner: null };
       if (item.state !== 'waiting') continue;
       item.state = 'superseded';
@@ -74,16 +75,16 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   }
 
   function leave(id: string, item: Item): void {
-    const line = (lines.get(id) ?? []).filter((other) => other !== item);
-    if (line.length === 0) lines.delete(id);
-    else lines.set(id, line);
+    const queue = (queues.get(id) ?? []).filter((other) => other !== item);
+    if (queue.length === 0) queues.delete(id);
+    else queues.set(id, queue);
   }
 
   return {
     run(command) {
       const id = serviceId(command.service);
-      const line = lines.get(id) ?? [];
-      const last = line.at(-1);
+      const queue = queues.get(id) ?? [];
+      const last = queue.at(-1);
       if (last !== undefined && isSame(last.command, command)) return last.promise;
       const { promise, resolve } = Promise.withResolvers<CommandResult>();
       const item: Item = {
@@ -97,15 +98,15 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
         state: 'waiting',
         overruled: undefined,
       };
-      lines.set(id, [...line, item]);
+      queues.set(id, [...queue, item]);
       const interrupts = INTERRUPTS.has(command.verb);
-      if (interrupts) supersede(line, command);
-      if (interrupts || line.length === 0) void begin(item);
-      else void Promise.all(line.map((before) => before.promise)).then(() => begin(item));
+      if (interrupts) supersede(queue, command);
+      if (interrupts || queue.length === 0) void begin(item);
+      else void Promise.all(queue.map((before) => before.promise)).then(() => begin(item));
       return promise;
     },
     waits() {
-      const all = [...lines].flatMap(([id, line]) => line.map((item) => describe(id, item, line, deps)));
+      const all = [...queues].flatMap(([id, queue]) => queue.map((item) => describe(id, item, queue, deps)));
       return all.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
     },
     stop() {
@@ -128,7 +129,7 @@ function isSame(a: ServiceCommand, b: ServiceCommand): boolean {
 function describe(
   id: string,
   { command, since, state: turn }: Item,
-  line: readonly Item[],
+  queue: readonly Item[],
   { entry, nodeName }: CommandQueueDeps,
 ): Condition {
   const now = entry(id);
@@ -136,7 +137,7 @@ function describe(
   const state = now === undefined ? '' : `: ${id} is ${now.state}${where}`;
   const facts = { command: commandText(command), state, since };
   if (turn === 'begun') return condition('command.running', { ...facts, end: endOf(id, command.verb) });
-  const [first] = line;
+  const [first] = queue;
   return condition('command.queued', { ...facts, after: first && commandText(first.command) });
 }
 
@@ -145,13 +146,13 @@ function endOf(id: string, verb: ServiceVerb): Advice {
     case 'enable':
     case 'restart':
     case 'relocate':
-      return advise`${id} runs, or no node can take it; ${picket('disable', id)} interrupts it`;
+      return advise`${id} is running, or no node can run it; ${picket('disable', id)} interrupts the command`;
     case 'migrate':
-      return advise`${id} runs on the other node alone, or goes on where it is; ${picket('stop', id)} interrupts it`;
+      return advise`${id} runs only on the target node, or stays on the source node; ${picket('stop', id)} interrupts the command`;
     case 'disable':
     case 'stop':
-      return advise`${id} is stopped, or its stop fails`;
+      return advise`${id} has stopped, or fails to stop`;
     default:
-      return advise`what is in progress with ${id} ends`;
+      return advise`the current operation on ${id} finishes`;
   }
 }

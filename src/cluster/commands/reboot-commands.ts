@@ -1,7 +1,7 @@
 /**
- * `picket reboot`, at the node where it is given and at the coordinator, which records the directive. From then on only
- * the directive in the ledger counts: any coordinator carries it out (reboot-coordinator.ts), and the node that is
- * meant obeys it (reboot-executor.ts).
+ * Handles `picket reboot` on the node where it is issued and on the coordinator, which records the directive. From then
+ * on, only the directive in the ledger matters: any coordinator executes it (reboot-coordinator.ts), and the target
+ * node follows it (reboot-executor.ts).
  */
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
@@ -49,19 +49,19 @@ export interface RebootCommandsDeps
 }
 
 export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalled'> {
-  /** Only a reset mends this host: it is fenced when its services have moved away. */
+  /** Reports that only a reset can recover this host. It is fenced once its services have moved away. */
   readonly needsReset: ResetRequest['needed'];
-  /** Gives an operator's directive. With `wait`: the node goes down now, or why not. Never rejects. */
+  /** Issues the directive. With `wait`, resolves when the node starts to reboot or the reboot fails. Never rejects. */
   say(command: RestrictCommand): Promise<CommandResult>;
   sayHere(step: RebootStep): Promise<CommandResult>;
-  /** Records why this node stays, although it was to reboot. Resolves when that is done, or can't be. */
+  /** Records why this node is not rebooting as requested. Resolves when that is recorded or has failed. */
   stays(why: string): Promise<void>;
 }
 
-/** A damaged file system is given up after each reset: the hosts would be reset in turn for ever. */
+/** A damaged file system is withdrawn again after each reset. Without this limit, hosts would be reset endlessly. */
 const BETWEEN_RESETS_MS: Millis = 3_600_000;
-/** How long a view may take to form before an operator is told to try again. */
-const STORED_WITHIN_MS: Millis = 60_000;
+/** How long to wait for a view before asking the operator to try again. */
+const STORE_TIMEOUT_MS: Millis = 60_000;
 
 export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const { self, clock } = deps;
@@ -70,13 +70,13 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const resetExecutor = createResetExecutor({ ...deps, refuse, fence });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
 
-  /** Why the node is not reset, though only that mends it. */
-  function againstReset(node: NodeConfig): CommandResult | undefined {
+  /** Returns the reason not to reset a node that needs a reset, if any. */
+  function resetObjection(node: NodeConfig): CommandResult | undefined {
     const { id, name } = node;
     if (deviceMethods(node).length === 0) return result('INVAL', `${name} has no fence device`);
     const last = lastReset(ledgerInForce(deps.membership().agreement), id);
     return last !== undefined && clock.wall() - last < BETWEEN_RESETS_MS
-      ? result('FAIL', `${name} was reset within the last hour, and that has not mended it`)
+      ? result('FAIL', `${name} was already reset within the last hour, and that did not fix it`)
       : undefined;
   }
 
@@ -91,40 +91,40 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       return result('FAIL', absent(name, id, member !== undefined));
     const before = directives.reboot(id);
     const joins = isToReboot(before) && sameIncarnation(before.reboot.target, target);
-    const noReset = reset === undefined ? undefined : againstReset(node);
+    const noReset = reset === undefined ? undefined : resetObjection(node);
     if (noReset !== undefined) return noReset;
     const against = joins ? undefined : rebooting.objection(id, stop);
-    if (against !== undefined) return result('QUORUM', `${against}: nothing was rebooted`);
+    if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
-    const word = reset === undefined ? plain : { ...plain, reboot: { ...plain.reboot, reset } };
-    if (!(await directives.say(rebootKey(id), { ...word, ...(stop && { stop }) }).inForce))
+    const record = reset === undefined ? plain : { ...plain, reboot: { ...plain.reboot, reset } };
+    if (!(await directives.say(rebootKey(id), { ...record, ...(stop && { stop }) }).inForce))
       return viewChanged();
     const failed = directives.reboot(id)?.reboot?.failed;
     if (failed !== undefined) return result('FAIL', notRebooted(name, failed));
     const left = drain.left(id);
-    const said = begun(name, left);
+    const response = begun(name, left);
     return left.moving.length + left.stays.length === 0
-      ? result('SUCCESS', `${name} is in standby and empty: it reboots now`)
-      : { ...said, message: `${said.message}; it reboots when it is empty` };
+      ? result('SUCCESS', `${name} is in standby and has no services; rebooting now`)
+      : { ...response, message: `${response.message}; it will reboot once it has no services` };
   }
 
   function absent(name: string, id: number, isRestarted: boolean): string {
-    if (isRestarted) return `${name} is not rebooted: picketd there was restarted meanwhile`;
+    if (isRestarted) return `reboot of ${name} aborted: picketd on that node was restarted`;
     const { standing, why } = nodeRecord(ledgerInForce(deps.membership().agreement), id);
-    return `${name} is no member (${standing}: ${why}): it is not told to reboot`;
+    return `cannot reboot ${name}: it is not a member (${standing}: ${why})`;
   }
 
-  /** Records why a host was not rebooted. Its daemon may say so after a restart, so only the boot has to match. */
+  /** Records why a host was not rebooted. Its daemon may report this after a restart, so only the boot ID must match. */
   async function failed(
     { directives }: Coordinator,
     id: number,
     target: Incarnation,
     why: string,
   ): Promise<CommandResult> {
-    const word = directives.reboot(id);
-    // Without `told` it is another directive, given since.
-    const isMeant = word?.reboot?.told !== undefined && word.reboot.target.boot === target.boot;
-    if (isMeant && !(await directives.update(rebootKey(id), failing(word, why)).inForce))
+    const record = directives.reboot(id);
+    // If `told` is missing, this is a newer directive.
+    const matches = record?.reboot?.told !== undefined && record.reboot.target.boot === target.boot;
+    if (matches && !(await directives.update(rebootKey(id), failing(record, why)).inForce))
       return viewChanged();
     return result('SUCCESS', 'recorded');
   }
@@ -139,15 +139,15 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       : failed(coordinator, node.id, step.target, step.why);
   }
 
-  /** Repeats the request to the next coordinator where one is lost: that changes nothing in the directive. */
-  async function insist(step: RebootStep, within: Millis): Promise<CommandResult> {
+  /** Retries with the next coordinator if the current one is lost. The request is idempotent. */
+  async function sendWithRetry(step: RebootStep, within: Millis): Promise<CommandResult> {
     const deadline = clock.now() + within;
-    // By a name of its own: an earlier version would pass over `reset`, and have the host shut down, which hangs.
+    // A separate command name is used because an older release would ignore `reset` and start a shutdown, which hangs.
     const command = step.step === 'begin' && step.reset !== undefined ? 'reset' : 'reboot';
     for (;;) {
-      const said = await (deps.coordinator() === undefined ? deps.forward(command, step) : sayHere(step));
+      const response = await (deps.coordinator() === undefined ? deps.forward(command, step) : sayHere(step));
       const hasView = deps.membership().agreement.activeView !== undefined;
-      if ((said.code !== 'AGAIN' && hasView) || clock.now() >= deadline) return said;
+      if ((response.code !== 'AGAIN' && hasView) || clock.now() >= deadline) return response;
       await deps.nextChange();
     }
   }
@@ -155,14 +155,17 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   function outcome({ id, name }: NodeConfig, target: Incarnation): CommandResult | undefined {
     const reboot = directive(deps.membership().agreement.ledger, rebootKey(id))?.reboot;
     if (reboot === undefined || !sameIncarnation(reboot.target, target))
-      return result('FAIL', `${name} is not rebooted: that has been called off, or it was booted meanwhile`);
+      return result(
+        'FAIL',
+        `reboot of ${name} aborted: it was canceled, or the node has already been rebooted`,
+      );
     if (reboot.failed !== undefined) return result('FAIL', notRebooted(name, reboot.failed));
     if (reboot.told === undefined) return undefined;
-    return result('SUCCESS', `${name} is empty: it leaves the cluster and reboots`);
+    return result('SUCCESS', `${name} has no services and is leaving the cluster to reboot`);
   }
 
   async function refuse({ name }: NodeConfig, target: Incarnation, why: string): Promise<void> {
-    await insist({ step: 'failed', node: name, target, why }, FORWARD_MS);
+    await sendWithRetry({ step: 'failed', node: name, target, why }, FORWARD_MS);
   }
 
   async function refuseHere(why: string): Promise<void> {
@@ -175,7 +178,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (node === undefined) return result('NODE', 'this node is not in cluster.xml');
     const patience = LONGEST_WAIT_MS;
     const step = { step: 'begin', node: node.name, target: self.incarnation, who: '', stop: false } as const;
-    return insist({ ...step, patience, reset }, FORWARD_MS);
+    return sendWithRetry({ ...step, patience, reset }, FORWARD_MS);
   }
 
   return {
@@ -191,25 +194,26 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
-      if (view === undefined) return result('QUORUM', 'this node is in no view yet: see picket status');
+      if (view === undefined)
+        return result('QUORUM', 'this node has not joined a view yet; see picket status');
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
-      if (target === undefined) return result('INVAL', `${node.name} is no member: nothing to reboot`);
-      const first = await insist(
+      if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
+      const first = await sendWithRetry(
         { step: 'begin', node: node.name, target, who, stop, patience },
-        STORED_WITHIN_MS,
+        STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;
-      const deadline = clock.now() + patience + STORED_WITHIN_MS;
+      const deadline = clock.now() + patience + STORE_TIMEOUT_MS;
       for (;;) {
         const end = outcome(node, target);
         if (end !== undefined) return end;
         if (clock.now() >= deadline)
-          return result('FAIL', `${node.name} is still to reboot: see picket status`);
+          return result('FAIL', `the reboot of ${node.name} is still pending; see picket status`);
         await deps.nextChange();
       }
     },
     async stays(why) {
-      // After a change of view, the next coordinator decides whether the node still has to go.
+      // After a view change, the next coordinator decides whether the node must still reboot.
       if (rebootExecutor.recalled() === undefined) await refuseHere(why);
       rebootExecutor.stays();
     },

@@ -1,6 +1,6 @@
 /**
- * Carries out operators' commands on services, as coordinator: hands them to the service's state machine, waits for the
- * outcome, and answers in clusvcadm's terms. Commands on a service in transition wait.
+ * Executes service commands on the coordinator. Each command is passed to the service's state machine, and its outcome
+ * is reported with clusvcadm's result codes. A command waits while its service is in transition.
  */
 
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
@@ -33,16 +33,16 @@ export interface ServiceCommandsDeps {
 
 export interface ServiceCommands {
   run(command: ServiceCommand, overruled: Overruled): Promise<CommandResult>;
-  /** Refusal that needs no turn: a guest that migrates to one node does not go to another after that. */
+  /** Refuses without queuing: a guest that is migrating to one node is not sent on to another afterward. */
   refusal(command: ServiceCommand): CommandResult | undefined;
-  /** Call it when an entry came in force: a command may have waited for it. */
+  /** Must be called when an entry is committed, because a command may be waiting for it. */
   check(): void;
-  /** Answers all commands that wait, as the view has ended. */
+  /** Resolves all waiting commands because the view has ended. */
   stop(): void;
 }
 
-/** How long a command waits for a service in transition, and for its own end. Longer than agents' default deadlines. */
-const LONGEST_WAIT_MS: Millis = 15 * 60_000;
+/** How long a command waits for a service in transition, and for completion. Exceeds the default agent timeouts. */
+const COMMAND_TIMEOUT_MS: Millis = 15 * 60_000;
 
 interface Waiter {
   /** Result of the command, once there is one. */
@@ -76,7 +76,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         resolve(value);
       },
     };
-    const cancel = deps.clock.after(LONGEST_WAIT_MS, () => waiter.resolve(late()));
+    const cancel = deps.clock.after(COMMAND_TIMEOUT_MS, () => waiter.resolve(late()));
     waiters.add(waiter);
     return promise;
   }
@@ -103,8 +103,8 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       return result('NODE', `there is no node ${command.node} in cluster.xml`, undefined);
     const event = toEvent(command, target);
     if (event.type === 'migrate' && target === 0)
-      return result('INVAL', `where to? picket migrate ${id} NODE`, services.entry(id));
-    const copies = await stillThere(id, command);
+      return result('INVAL', `a target node is required: picket migrate ${id} NODE`, services.entry(id));
+    const copies = await copiesObjection(id, command);
     if (copies !== undefined) return copies;
     const taken = await submit(id, command, event, overruled);
     if ('code' in taken) return taken;
@@ -117,7 +117,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       () =>
         result(
           'AGAIN',
-          `${id} is not done after ${LONGEST_WAIT_MS / 60_000} min; see picket status`,
+          `the command on ${id} has not finished after ${COMMAND_TIMEOUT_MS / 60_000} min; see picket status`,
           services.entry(id),
         ),
     );
@@ -127,8 +127,8 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   }
 
   /**
-   * Hands the event to the service, and waits while that is in transition. Resolves with the node that had the service
-   * then, or with a refusal. Each try checks all objections again, as much can have changed.
+   * Passes the event to the service, waiting while the service is in transition. Resolves with the owner at that time,
+   * or with a refusal. Each attempt rechecks all objections, because the situation may have changed.
    */
   async function submit(
     id: string,
@@ -148,11 +148,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         accepted = joined.code === 'SUCCESS';
         return joined;
       }
-      // A service that still has to follow a new configuration would do so on the wrong node.
+      // A service with a pending configuration change would apply it on the wrong node.
       if (event.type === 'migrate' && services.isChanging(id)) return undefined;
       const objection = findObjection(services, id, event, from);
       if (objection !== undefined) return { ...objection, owner: nameOf(entry?.owner ?? 0) };
-      const { refusal } = handIn(id, event, from);
+      const { refusal } = applyEvent(id, event, from);
       accepted = refusal === undefined;
       if (refusal === undefined) return result('SUCCESS', '', entry);
       const isStuck = entry !== undefined && needsCleaning(entry);
@@ -164,8 +164,8 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return accepted ? { from } : first;
   }
 
-  /** Objection to an operator's claim that a failed service runs nowhere: copies that were found. */
-  async function stillThere(id: string, command: ServiceCommand): Promise<CommandResult | undefined> {
+  /** Objects to an operator's claim that a failed service is not running anywhere if copies of it are found. */
+  async function copiesObjection(id: string, command: ServiceCommand): Promise<CommandResult | undefined> {
     const { verb, althoughUnclear = false } = command;
     const entry = services.entry(id);
     if (entry === undefined || !needsCleaning(entry) || entry.frozen) return undefined;
@@ -175,8 +175,8 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     const members = view.members.map((member) => member.id);
     const copies = await findCopies({ perform, members, clock: deps.clock, over: over.signal }, id);
     if (over.signal.aborted) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
-    const isTold = althoughUnclear && copies.running.length === 0;
-    const found = isTold ? undefined : copiesFound(id, copies, deps.nodes());
+    const isOverridden = althoughUnclear && copies.running.length === 0;
+    const found = isOverridden ? undefined : copiesFound(id, copies, deps.nodes());
     return found && { code: 'ABORT', ...messageOf(found), owner: nameOf(entry.owner) };
   }
 
@@ -187,11 +187,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return { code: refusal.code, ...messageOf(why), owner: nameOf(entry.owner) };
   }
 
-  /** Applies the event. A move takes along what is kept together with the service; target 0 is any other node. */
-  function handIn(id: string, event: OperatorEvent, from: NodeId): StepResult {
+  /** Applies the event. A move includes services that are kept together with this one. Target 0 is any other node. */
+  function applyEvent(id: string, event: OperatorEvent, from: NodeId): StepResult {
     if (event.type !== 'relocate') return services.apply(id, event);
     const ranks = event.target === 0 ? services.ranks(id, { avoid: from, withGroup: true }) : [];
-    // Even a node on which it failed lately comes before the one that it is to leave.
+    // Even a node where the service recently failed is preferred to the node that it must leave.
     const target = event.target || best(ranks.filter(({ node }) => node !== from));
     const companions = services.companions(id);
     const taken = services.apply(id, { ...event, target });
@@ -201,7 +201,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return taken;
   }
 
-  /** Outcome of the command; undefined while it goes on. */
+  /** Returns the outcome of the command, or undefined while it is in progress. */
   function outcome(id: string, event: OperatorEvent, ownerBefore: NodeId): CommandResult | undefined {
     const { type: verb } = event;
     const entry = services.entry(id);
@@ -236,12 +236,12 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     const code = entry.owner === ownerBefore ? 'RELO' : 'FAIL';
     return result(
       code,
-      `${id} did not migrate to ${nameOf(target)} and runs on ${where}: ${entry.why}`,
+      `${id} did not migrate to ${nameOf(target)} and is running on ${where}: ${entry.why}`,
       entry,
     );
   }
 
-  /** Joins a migration to the same node, or refuses this one; undefined when a migration may begin. */
+  /** Joins a running migration to the same node, or refuses. Returns undefined if a new migration may start. */
   function joinMigration(
     id: string,
     entry: ServiceEntry | undefined,
@@ -250,17 +250,17 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (entry?.migration !== undefined && entry.state === 'migrating') {
       if (entry.migration.to === target) return result('SUCCESS', '', entry);
       const to = nameOf(entry.migration.to);
-      return result('AGAIN', `${id} migrates to ${to}: wait until that is done, then try again`, entry);
+      return result('AGAIN', `${id} is migrating to ${to}; try again when the migration has finished`, entry);
     }
     const blocked = deps.coordinator.startsBlocked();
     if (blocked === undefined || entry?.state !== 'started') return undefined;
-    return result('FENCE', `${id} does not migrate now: ${blocked}`, entry);
+    return result('FENCE', `${id} cannot migrate now: ${blocked}`, entry);
   }
 
   function started(id: string, verb: string, entry: ServiceEntry, ownerBefore: NodeId): CommandResult {
     const where = nameOf(entry.owner);
     if (verb === 'relocate' && entry.owner === ownerBefore) {
-      return result('RELO', `${id} could not be moved and runs on ${where} again: ${entry.why}`, entry);
+      return result('RELO', `${id} could not be moved and is running on ${where} again: ${entry.why}`, entry);
     }
     return result('SUCCESS', `${id} is now running on ${where}`, entry);
   }
@@ -272,11 +272,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     const blocked = services.unplaced(id);
     if (blocked === undefined || services.isPassing(id)) return undefined;
     const restricted = deps.coordinator.directives.startsBlocked();
-    if (restricted !== undefined) return result('AGAIN', `${id} is not started: ${restricted}`, entry);
+    if (restricted !== undefined) return result('AGAIN', `${id} was not started: ${restricted}`, entry);
     const pending = deps.coordinator.startsBlocked() !== undefined;
     const last = entry.failedOn.at(-1);
     const why = pending || last === undefined ? blocked : `${failureReason(last)}; ${blocked}`;
-    return result(pending ? 'FENCE' : 'FAIL', `${id} is not started: ${why}`, entry);
+    return result(pending ? 'FENCE' : 'FAIL', `${id} was not started: ${why}`, entry);
   }
 
   return {
@@ -314,7 +314,7 @@ function toEvent({ verb, who = '' }: ServiceCommand, target: NodeId): OperatorEv
   }
 }
 
-/** Dependencies of `clusvcadm -c` and `picket convalesce`, which start what is down of a running service. */
+/** Dependencies of `clusvcadm -c` and `picket convalesce`, which start the stopped resources of a running service. */
 interface ConvalesceDeps {
   readonly services: Pick<ServiceController, 'entry' | 'apply' | 'inForce'>;
   readonly perform: (node: NodeId, service: string, operation: 'convalesce') => Promise<Performed>;
@@ -322,8 +322,8 @@ interface ConvalesceDeps {
 }
 
 /**
- * Has the owner start the parts that are down, once the service's machine has accepted the command. Nothing else of the
- * service is touched, and a stop that comes meanwhile goes first.
+ * Asks the owner to start the stopped resources, once the service's state machine has accepted the command. The other
+ * resources are not touched, and a concurrent stop takes precedence.
  */
 async function convalesce(deps: ConvalesceDeps, id: string): Promise<CommandResult> {
   const { services } = deps;
@@ -333,21 +333,21 @@ async function convalesce(deps: ConvalesceDeps, id: string): Promise<CommandResu
     return { code: 'NOSERVICE', message: `there is no ${id} in cluster.xml`, owner: null };
   const performed = await deps.perform(entry.owner, id, 'convalesce');
   if (performed.kind === 'unknown') {
-    const message = `what came of it is not known (${performed.reason}); see picket status`;
+    const message = `the result is unknown (${performed.reason}); see picket status`;
     return { code: 'AGAIN', message, owner };
   }
   if (!performed.ok) return { code: 'FAIL', message: `still down: ${performed.reason}`, owner };
   services.apply(id, { type: 'parts', node: entry.owner, partial: [] });
   if (!(await services.inForce(id))) {
-    return { code: 'AGAIN', message: 'the view changed meanwhile; see picket status', owner };
+    return { code: 'AGAIN', message: 'the view changed during the command; see picket status', owner };
   }
-  return { code: 'SUCCESS', message: `everything of ${id} runs on ${owner}`, owner };
+  return { code: 'SUCCESS', message: `all resources of ${id} are running on ${owner}`, owner };
 }
 
 /**
- * An operator's command on a service with instances="all", carried out as one command for each of its instances. A node
- * in the command picks the one there. Pure but for the commands themselves. `instances`: all of the service. `isMember`:
- * whether the node is there, so that its instance can follow.
+ * Executes a command on a service with instances="all" as one command per instance. If the command names a node, only
+ * the instance on that node is affected. `instances` lists all instances of the service. `isMember` returns whether a
+ * node is online, so that its instance can respond to the command.
  */
 async function runOnInstances(
   command: ServiceCommand,
@@ -358,7 +358,7 @@ async function runOnInstances(
 ): Promise<CommandResult> {
   const { node, ...rest } = command;
   if (command.verb === 'relocate' || command.verb === 'migrate') {
-    const message = `${command.service} is on every node: its instances don't move`;
+    const message = `${command.service} has an instance on every node and cannot be moved`;
     return { code: 'INVAL', message, owner: null };
   }
   const picked =
@@ -383,13 +383,13 @@ async function runOnInstances(
   }
   const count =
     failed.length === results.length ? '' : `${failed.length} of ${results.length} instances failed: `;
-  const told = failed.map(({ instance, result }) =>
+  const messages = failed.map(({ instance, result }) =>
     mentions(result.message, instance.id) ? result.message : `${instance.id}: ${result.message}`,
   );
-  return { code: first.result.code, message: `${count}${told.join('; ')}`, owner };
+  return { code: first.result.code, message: `${count}${messages.join('; ')}`, owner };
 }
 
-/** Whether the instance is as wanted: also one that runs already, or whose node is away and that follows later. */
+/** Whether the result is acceptable. That includes an instance that is already running or whose node is offline. */
 function isGood({ code }: CommandResult, isMember: boolean): boolean {
   return code === 'SUCCESS' || code === 'RUN' || (!isMember && (code === 'FAIL' || code === 'NODE'));
 }

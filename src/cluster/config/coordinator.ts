@@ -1,7 +1,7 @@
 /**
- * Configuration duties of the coordinator during one view: a new version is checked by every member, then put in force
- * on all of them at once, or on none. The coordinator also finds the first version of a cluster that never had one in
- * force, and waits for members that do not use the right one yet.
+ * The coordinator's configuration duties during one view. A new version is checked by every member and then applied on
+ * all of them atomically. The coordinator also selects the first version of a cluster that has never had an active one,
+ * and waits for members that are not using the active version yet.
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
@@ -40,33 +40,33 @@ export interface ConfigCoordinatorDeps
   readonly ledger: () => Ledger;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly quorate: () => boolean;
-  /** The version of cluster.xml that the node shows in its heartbeats. */
+  /** The cluster.xml version that the node advertises in its heartbeats. */
   readonly shows: (node: NodeId) => number | undefined;
 }
 
 export interface ConfigCoordinator {
   /**
-   * Checks whether this cluster has a version in force, and goes on with what is left to do. Call it first when the
-   * services can be asked, and then whenever anything changed.
+   * Checks whether the cluster has an active version, and continues any remaining work. Must be called once the services
+   * can be queried, and after every change.
    */
   look(): void;
   push(command: ConfigPushCommand): Promise<ConfigPushResult>;
   startsBlocked(): string | undefined;
-  /** Waits for an operator: the nodes' files differ, and only a person can say which one is right. */
+  /** Reports a wait for an operator if the nodes' files differ, because only an operator can choose the right one. */
   waits(): readonly Condition[];
   heldBack(service: string): string | undefined;
   isChanging(service: string): boolean;
-  /** Resolves when that service may start as far as the configuration goes, with false when the view is over. */
+  /** Resolves when the configuration no longer blocks the start of the service, or with false if the view has ended. */
   cleared(service: string): Promise<boolean>;
   notReady(node: NodeId): string | undefined;
   stop(): void;
 }
 
-/** Time for a member to check a version: a large file on a busy node. */
+/** Time limit for a member to check a version, allowing for a large file on a busy node. */
 const PREPARE_MS: Millis = 30_000;
-/** How long a push waits for the services to follow. */
+/** How long a push waits for the services to be updated. */
 const LONGEST_WAIT_MS: Millis = 10 * 60_000;
-const LOOK_AGAIN_MS: Millis = 2_000;
+const RECHECK_MS: Millis = 2_000;
 
 export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoordinator {
   const { self, view, localConfig, clock, nextChange } = deps;
@@ -74,8 +74,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   let record = configRecord(deps.ledger());
   /** The record that all members have stored. */
   let settled = record;
-  /** Members that have stored the version that this coordinator put in force. */
-  const told = new Set<NodeId>();
+  /** Members that have stored the version that this coordinator applied. */
+  const storedOn = new Set<NodeId>();
   let begun = false;
   let comparing: string | undefined;
   let undecided: (Advice & { readonly since: Millis }) | undefined;
@@ -88,23 +88,23 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   async function submit(values: ReadonlyMap<string, unknown>): Promise<boolean> {
     const next = values.get(CONFIG_KEY) as ConfigRecord | undefined;
     if (next !== undefined) record = next;
-    const isInForce = await deps.submit(values);
-    // Submits are answered in their order, so this is the latest one.
-    if (next !== undefined && isInForce) settled = next;
-    return isInForce;
+    const isCommitted = await deps.submit(values);
+    // Submissions resolve in order, so this is the latest one.
+    if (next !== undefined && isCommitted) settled = next;
+    return isCommitted;
   }
 
   function follows(node: NodeId): boolean {
     if (node === self) return localConfig.behind() === undefined;
-    return record === undefined || told.has(node) || deps.shows(node) === record.version;
+    return record === undefined || storedOn.has(node) || deps.shows(node) === record.version;
   }
 
-  /** Looks again by time: a member that joins with an older version, or quorum by a witness, causes no call. */
+  /** Polls, because there is no callback when a member joins with an older version or the witness grants quorum. */
   function watch(): void {
     timer();
     const late = members.filter((node) => !follows(node));
     if (stopped || (begun && late.length === 0)) return;
-    timer = clock.after(LOOK_AGAIN_MS, () => {
+    timer = clock.after(RECHECK_MS, () => {
       if (late.some(follows)) deps.services().evaluate();
       look();
       watch();
@@ -136,40 +136,43 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     problems,
   });
 
-  const KEPT = 'the configuration in use stays';
+  const UNCHANGED = 'the active configuration is unchanged';
 
-  /** Reasons against a version that this node can tell without asking others. */
+  /** Returns a reason to reject the version that this node can determine without asking other members. */
   function refusal(next: Configuration): ConfigPushResult | undefined {
     const { version } = next.config;
     if (record === undefined) return undefined;
-    const force = `version ${record.version} (${shortDigest(record.digest)}) is in force`;
+    const active = `version ${record.version} (${shortDigest(record.digest)}) is active`;
     if (version === record.version) {
-      const other = `this is another text of that version (${shortDigest(next.digest)})`;
-      return result('INVAL', `${force}, and ${other}: raise config_version; ${KEPT}`);
+      const other = `this file has the same version but different content (${shortDigest(next.digest)})`;
+      return result('INVAL', `${active}, and ${other}: increase config_version; ${UNCHANGED}`);
     }
     if (version < record.version)
-      return result('INVAL', `config_version ${version} is too low: ${force}; raise it above that; ${KEPT}`);
+      return result(
+        'INVAL',
+        `config_version ${version} is too low: ${active}; use a higher version; ${UNCHANGED}`,
+      );
     const behind = localConfig.behind();
-    return behind === undefined ? undefined : result('AGAIN', `${behind}; ${KEPT}`);
+    return behind === undefined ? undefined : result('AGAIN', `${behind}; ${UNCHANGED}`);
   }
 
-  /** `wait`: resolves only when the services follow. */
+  /** With `wait`, resolves only when the services have been updated. */
   async function push(command: ConfigPushCommand, wait: boolean): Promise<ConfigPushResult> {
     const { text } = command;
     const long = tooLong(Buffer.byteLength(text));
-    if (long !== undefined) return result('INVAL', `${long} (${TOO_LONG_HINT}); ${KEPT}`);
-    if (!deps.quorate()) return result('QUORUM', `without quorum no version comes in force; ${KEPT}`);
+    if (long !== undefined) return result('INVAL', `${long} (${TOO_LONG_HINT}); ${UNCHANGED}`);
+    if (!deps.quorate()) return result('QUORUM', `cannot apply a new version without quorum; ${UNCHANGED}`);
     const { configuration, problems } = await deps.parse(text, command.name ?? 'cluster.xml');
-    if (configuration === undefined) return result('INVAL', `cluster.xml has errors; ${KEPT}`, problems);
+    if (configuration === undefined) return result('INVAL', `cluster.xml has errors; ${UNCHANGED}`, problems);
     const { digest } = configuration;
-    // As with any command, a second identical push joins the first: a version that is being stored is not in force yet
-    // (S8).
+    // As with any command, an identical second push joins the first, because a version that is still being stored is
+    // not active yet (S8).
     if (pushing?.digest === digest) return pushing.done;
     if (settled?.digest === digest)
-      return result('SUCCESS', `${nameOf(configuration)} is in force already`, problems);
+      return result('SUCCESS', `${nameOf(configuration)} is already active`, problems);
     const refused = refusal(configuration);
     if (refused !== undefined) return refused;
-    if (pushing !== undefined) return result('AGAIN', `another version is just being put in force; ${KEPT}`);
+    if (pushing !== undefined) return result('AGAIN', `another version is being applied; ${UNCHANGED}`);
     const begun = activate(configuration, command, wait).then((done) => {
       pushing = undefined;
       rollout.resume();
@@ -177,7 +180,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     });
     pushing = { digest, done: begun };
     if (!wait) return begun;
-    // Starts are awaited outside `pushing`: the next version need not wait for them.
+    // Starts are awaited outside `pushing` so that the next version does not have to wait for them.
     const done = await begun;
     if (!done.ok) return done;
     return withStarts(done, touched, {
@@ -201,49 +204,52 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     ]);
     const busy = record?.changing.map(({ service }) => service).join(', ');
     if (!quiet)
-      return result('AGAIN', `version ${record?.version} still reaches ${busy}: try again; ${KEPT}`);
+      return result(
+        'AGAIN',
+        `version ${record?.version} is still being applied to ${busy}: try again; ${UNCHANGED}`,
+      );
     const wrong = await prepare(next);
     if (wrong.length > 0) {
-      return result('FAIL', `${nameOf(next)} is refused, and used by no node; ${KEPT}`, wrong);
+      return result('FAIL', `${nameOf(next)} was rejected and is not used by any node; ${UNCHANGED}`, wrong);
     }
-    // Services may have moved or changed while the members were asked.
+    // Services may have moved or changed while the members were checking the version.
     const plan = planChange(localConfig.config, next.config, record, deps.ledger(), deps.agents);
     if (plan.objections.length > 0) {
       const texts = plan.objections.map(({ text }) => text);
-      const refused = result('FAIL', `this version can't be put in force now; ${KEPT}`, texts);
+      const refused = result('FAIL', `this version cannot be applied now; ${UNCHANGED}`, texts);
       return { ...refused, steps: plan.objections.flatMap(({ steps }) => steps) };
     }
     const { who: by, why } = command;
     const { changing } = plan;
     touched = changing.filter(({ what }) => what !== 'removed').map(({ service }) => service);
     const value = { version: next.config.version, digest: next.digest, at: clock.wall(), by, why, changing };
-    // A new record, newer than whatever an absent node remembers of a service with that name.
+    // A fresh record supersedes any record that an offline node has for a service with the same name.
     const fresh = plan.added.map((service) => [service.id, newEntry(service, clock.wall())] as const);
     if (stopped || !(await submit(new Map<string, unknown>([[CONFIG_KEY, value], ...fresh]))))
       return overtaken(next);
     for (const [id] of fresh) deps.services().forget(id);
-    for (const node of members) told.add(node);
+    for (const node of members) storedOn.add(node);
     comparing = undefined;
     rollout.resume();
     deps.services().evaluate();
-    return wait ? followed(next) : result('SUCCESS', `${nameOf(next)} is in force`);
+    return wait ? followed(next) : result('SUCCESS', `${nameOf(next)} is active`);
   }
 
   function overtaken(next: Configuration): ConfigPushResult {
-    const asks = 'picket config show tells whether it came in force';
-    return result('AGAIN', `the view changed while ${nameOf(next)} was being put in force: ${asks}`);
+    const hint = 'run picket config show to see whether it is active';
+    return result('AGAIN', `the view changed while ${nameOf(next)} was being applied: ${hint}`);
   }
 
-  /** Has every member check the version and store it; returns all problems. */
+  /** Asks every member to check and store the version, and returns all problems. */
   async function prepare({ text, digest }: Configuration): Promise<readonly string[]> {
     const answers = await Promise.all(
       members.map(async (node) => {
         if (node === self) return localConfig.prepare(text, digest);
         const answer = await deps.ask(node, 'prepare', { text, digest }, PREPARE_MS);
         const name = deps.nodeName(node);
-        if (answer instanceof Error) return [`${name} did not answer: ${answer.message}`];
+        if (answer instanceof Error) return [`${name} did not respond: ${answer.message}`];
         const { problems } = answer as { readonly problems?: readonly string[] };
-        return problems ?? [`${name} does not know how to check cluster.xml: its picketd is too old`];
+        return problems ?? [`${name} cannot check cluster.xml: its picketd is too old`];
       }),
     );
     return answers.flat();
@@ -252,16 +258,16 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   async function followed(next: Configuration): Promise<ConfigPushResult> {
     const end = clock.now() + LONGEST_WAIT_MS;
     const isCurrent = (): boolean => !stopped && record?.digest === next.digest;
-    const inForce = `${nameOf(next)} is in force on ${members.map(deps.nodeName).join(', ')}`;
+    const summary = `${nameOf(next)} is active on ${members.map(deps.nodeName).join(', ')}`;
     while (isCurrent() && (record?.changing.length ?? 0) > 0 && clock.now() < end) {
       if (waiting().size === record?.changing.length) break;
       await deps.nextChange();
     }
-    if (!isCurrent()) return result('SUCCESS', `${inForce}; the rest goes on: see picket status`);
-    return result('SUCCESS', inForce, [...waiting().values()]);
+    if (!isCurrent()) return result('SUCCESS', `${summary}; the rollout continues: see picket status`);
+    return result('SUCCESS', summary, [...waiting().values()]);
   }
 
-  /** Services that need a person, or a node, before they can follow; then those that can't follow before them. */
+  /** Services whose update is waiting for an operator or a node, followed by the services that they block. */
   function waiting(): ReadonlyMap<string, string> {
     const changing = record?.changing ?? [];
     const lines = new Map<string, string>();
@@ -272,25 +278,25 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (lines.size === 0) return lines;
     for (const { service, what } of changing) {
       const why = what === 'changed' && !lines.has(service) ? rollout.heldBack(service) : undefined;
-      if (why !== undefined) lines.set(service, `${service} follows later: ${why}`);
+      if (why !== undefined) lines.set(service, `${service} will be updated later: ${why}`);
     }
     return lines;
   }
 
   function needs(service: string): string | undefined {
     const [lost] = deps.lost();
-    if (lost !== undefined) return `${service} follows when ${lost} is confirmed off`;
+    if (lost !== undefined) return `${service} will be updated when ${lost} is confirmed off`;
     const entry = deps.services().entry(service);
     const where = rollout.unclear(service);
     if (where !== undefined && (entry?.owner ?? 0) === 0)
-      return `${service} may still run, and can't be stopped: ${where}`;
+      return `${service} may still be running and cannot be stopped: ${where}`;
     if (entry === undefined) return undefined;
     if (entry.state === 'failed' || entry.state === 'error')
       return `${service} is ${entry.state}: ${entry.why}`;
     if (deps.unmanaged(service))
-      return `${service} is left alone (frozen, or maintenance) and follows afterwards`;
+      return `${service} is unmanaged (frozen or in maintenance) and will be updated afterward`;
     const away = mayRunOn(entry).find((node) => !members.includes(node));
-    if (away !== undefined) return `${service} belongs to ${deps.nodeName(away)}, which is not here`;
+    if (away !== undefined) return `${service} is owned by ${deps.nodeName(away)}, which is offline`;
     return undefined;
   }
 
@@ -318,8 +324,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     stopped: () => stopped,
   };
 
-  async function settle(words: string, work: Promise<Advice | undefined>): Promise<void> {
-    comparing = words;
+  async function settle(reason: string, work: Promise<Advice | undefined>): Promise<void> {
+    comparing = reason;
     const problem = await work;
     if (stopped) return;
     comparing = record === undefined ? problem?.text : undefined;
@@ -335,20 +341,20 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     return services.every((id) => serviceEntry(ledger, id)?.owner === 0);
   }
 
-  /** Compares the nodes' files only when there is something to find out: that holds up every start. */
+  /** Compares the nodes' files only when necessary, because the comparison delays every start. */
   function begin(): void {
     begun = true;
-    const words = toCompare();
-    if (words === undefined) return;
+    const reason = toCompare();
+    if (reason === undefined) return;
     const all = record === undefined ? findFirst(first) : takeNewFiles(first).then(() => undefined);
-    void settle(words, all);
+    void settle(reason, all);
   }
 
   function toCompare(): string | undefined {
-    if (record === undefined) return 'the nodes compare their files of cluster.xml';
+    if (record === undefined) return 'the nodes are comparing their cluster.xml files';
     const isNew = localConfig.file !== undefined && localConfig.file.config.version > record.version;
     if (!isNew || localConfig.behind() !== undefined || !nothingRuns()) return undefined;
-    return 'the nodes compare their newer files of cluster.xml';
+    return 'the nodes are comparing their newer cluster.xml files';
   }
 
   function look(): void {
@@ -378,7 +384,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     isChanging: (service) => record?.changing.some((change) => change.service === service) === true,
     cleared,
     notReady: (node) =>
-      follows(node) ? undefined : `it does not use version ${record?.version} of cluster.xml yet`,
+      follows(node) ? undefined : `it is not using cluster.xml version ${record?.version} yet`,
     stop() {
       stopped = true;
       timer();

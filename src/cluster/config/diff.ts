@@ -1,4 +1,4 @@
-/** `picket config diff`: what a push of a file would do. Pure. */
+/** `picket config diff`: computes the effect of pushing a file. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
 import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts';
@@ -33,7 +33,7 @@ export function diffConfig({ inUse, running, next, ledger, agents }: DiffInput):
   const objections = [
     ...(config.version > from.version
       ? []
-      : [`config_version must be higher than ${from.version}, which is in use`]),
+      : [`config_version must be higher than the active version, ${from.version}`]),
     ...restartObjections(running, config),
     ...plan.objections.map(({ text }) => text),
   ];
@@ -65,14 +65,13 @@ function showService(delta: ServiceDelta, running: ClusterConfig, ledger: Ledger
   };
 }
 
-/** Changes outside the services: they are applied at once, and stop nothing. */
+/** Changes outside the services. They take effect immediately and stop nothing. */
 function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly string[] {
   const lines: string[] = [];
   for (const node of before.nodes) {
     const next = after.nodes.find(({ id }) => id === node.id);
-    if (next !== undefined && !sameJson(node.fence, next.fence)) lines.push(`how ${node.name} is fenced`);
-    if (next !== undefined && !sameJson(node.unfence, next.unfence))
-      lines.push(`what ${node.name} gives itself back after its fence`);
+    if (next !== undefined && !sameJson(node.fence, next.fence)) lines.push(`fence methods of ${node.name}`);
+    if (next !== undefined && !sameJson(node.unfence, next.unfence)) lines.push(`unfencing of ${node.name}`);
   }
   if (!sameJson(before.fencing, after.fencing)) lines.push('<fence_daemon>');
   lines.push(...namedChanges('failoverdomain', before.domains, after.domains));
@@ -80,9 +79,9 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
   if (!sameJson(before.notify, after.notify)) lines.push('<notify>');
   const { noQuorumGrace, noQuorumPolicy } = before.quorum;
   if (noQuorumGrace !== after.quorum.noQuorumGrace || noQuorumPolicy !== after.quorum.noQuorumPolicy)
-    lines.push('what happens without quorum');
+    lines.push('behavior without quorum');
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
-    lines.push('settings of <rm>');
+    lines.push('<rm> settings');
   return lines;
 }
 
@@ -95,7 +94,7 @@ function namedChanges(
   return [...names].flatMap((name) => {
     const [old, next] = [before, after].map((list) => list.find((one) => one.name === name));
     if (sameJson(old, next)) return [];
-    const does = old === undefined ? ' is new' : next === undefined ? ' is removed' : '';
-    return [`${what} ${name}${does}`];
+    const suffix = old === undefined ? ' is new' : next === undefined ? ' is removed' : '';
+    return [`${what} ${name}${suffix}`];
   });
 }

@@ -1,6 +1,6 @@
 /**
- * The file cluster.xml on this node, beside the version in force. It is read when the daemon begins and when somebody
- * asks for it. The version in force replaces an older file, which would otherwise count at a start without a ledger.
+ * This node's cluster.xml file, as opposed to the active version. The file is read at daemon startup and on request.
+ * The active version replaces an older file, which would otherwise be used after a start without a ledger.
  */
 
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
@@ -22,20 +22,20 @@ export interface ConfigFileDeps {
   readonly nodeName: string;
   /** The version that this node uses. */
   readonly current: () => Configuration;
-  /** Why the version in use is not the one in force; undefined when it is. */
+  /** Why this node is not using the active version; undefined if it is. */
   readonly behind: () => string | undefined;
   /** See LocalConfigDeps. */
   readonly inView: () => boolean;
 }
 
 export interface ConfigFile {
-  /** The file as last read; undefined when it can't be used. */
+  /** The file as last read; undefined if it is unusable. */
   readonly configuration: Configuration | undefined;
   /** Reads the file again. Never rejects. */
   reread(): Promise<ReadFile>;
-  /** Replaces an older file by `next`, which is in force here. Never rejects. */
+  /** Replaces an older file with `next`, the active version. Never rejects. */
   follow(next: Configuration): Promise<void>;
-  /** Writes the version in use over whatever is there; resolves with a problem as text. Never rejects. */
+  /** Overwrites the file with the version in use. Resolves with an error message on failure. Never rejects. */
   replace(): Promise<string | undefined>;
   warnings(): readonly Condition[];
 }
@@ -53,18 +53,18 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
       writeProblem = undefined;
     } catch (error) {
       if (!(error instanceof HostError)) throw error;
-      writeProblem = `${path} could not be replaced by ${nameOf(next)}: ${error.message}`;
+      writeProblem = `cannot replace ${path} with ${nameOf(next)}: ${error.message}`;
     }
     return writeProblem;
   }
 
-  /** Reads the file. A copy of what `picket config show` prints has masked secrets: it gets them back. */
+  /** Reads the file. If it is a copy of the output of `picket config show`, the masked secrets are restored. */
   async function read(next: Configuration): Promise<ReadFile> {
-    const there = await source.readFile(next.text);
-    file = there.configuration;
-    problems = there.problems;
-    if (there.masked === true && file?.digest === next.digest) await write(next);
-    return there;
+    const onDisk = await source.readFile(next.text);
+    file = onDisk.configuration;
+    problems = onDisk.problems;
+    if (onDisk.masked === true && file?.digest === next.digest) await write(next);
+    return onDisk;
   }
 
   function warning(): Condition | undefined {
@@ -86,9 +86,9 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
       return file;
     },
     async reread() {
-      const there = await read(deps.current());
+      const onDisk = await read(deps.current());
       const behind = deps.behind();
-      if (there.masked !== true || behind === undefined) return there;
+      if (onDisk.masked !== true || behind === undefined) return onDisk;
       file = undefined;
       problems = [hiddenYet(path, behind)];
       return { configuration: undefined, problems };
@@ -108,7 +108,7 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
   };
 }
 
-/** The text of a thousand services takes long, and the thread that works it out sends the heartbeats. */
+/** Cached because serializing a thousand services is slow, and the same thread sends heartbeats. */
 const meanings = new WeakMap<Configuration['config'], string>();
 
 export function nameFor({ config, digest }: Configuration): ConfigName {
@@ -117,7 +117,7 @@ export function nameFor({ config, digest }: Configuration): ConfigName {
   return { version: config.version, digest, meaning };
 }
 
-/** Masked values can't be filled in yet: this node does not know those in force, and its own may be old. */
+/** Masked values cannot be restored yet: this node lacks the active values, and its own may be outdated. */
 export function hiddenYet(name: string, behind: string): string {
-  return `${name}: its hidden values (${MASK}) can't be put back yet: ${behind}`;
+  return `${name}: cannot restore the masked values (${MASK}) yet: ${behind}`;
 }

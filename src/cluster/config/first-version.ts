@@ -1,6 +1,6 @@
 /**
- * Configuration work of the coordinator before the first start. It finds the version that a new cluster begins with:
- * the highest one. After a cold start it takes up a newer file, when all members have the same one.
+ * The coordinator's configuration work before the first service starts. A new cluster starts with the highest version
+ * among its nodes. After a cold start, a newer file is applied if all members have the same one.
  */
 
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
@@ -19,29 +19,29 @@ export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName
   readonly self: NodeId;
   readonly members: readonly NodeId[];
   readonly localConfig: Pick<LocalConfig, 'look' | 'textOf' | 'file'>;
-  /** Asks a member; an Error when it does not answer. Never rejects. */
+  /** Sends a request to a member. Resolves with an Error if it does not respond. Never rejects. */
   readonly ask: (node: NodeId, step: string, argument: object, timeout: Millis) => Promise<unknown>;
   readonly deadtime: () => Millis;
-  /** Records a version that all members have: it is in force from now on. */
+  /** Records a version that all members have, which makes it active. */
   readonly settle: (name: ConfigName) => Promise<unknown>;
-  /** Puts a text in force like a push. */
+  /** Applies a text in the same way as a push. */
   readonly push: (text: string, who: string, why: string) => Promise<unknown>;
   readonly nothingRuns: () => boolean;
   readonly stopped: () => boolean;
 }
 
-/** Attempts to ask a member that does not answer: an older version of Picket never does. */
+/** Number of attempts to query an unresponsive member. An older release of Picket never responds. */
 const TRIES = 3;
-const LOOK_AGAIN_MS: Millis = 2_000;
+const RETRY_MS: Millis = 2_000;
 
-interface Looked {
+interface MemberVersions {
   readonly node: NodeId;
   readonly look: ConfigLook;
 }
 
-/** Why no version can be in force, with the way out; undefined when that is settled, or can't be found out now. */
+/** Returns why no version can be applied, with the remedy. Undefined if one was selected or none can be selected now. */
 export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
-  const all = await looks(deps);
+  const all = await queryMembers(deps);
   if (all === undefined) return undefined;
   const highest = Math.max(...all.map(({ look }) => look.inUse.version));
   const top = all.filter(({ look }) => look.inUse.version === highest);
@@ -49,56 +49,56 @@ export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
   if (first === undefined) return undefined;
   const { digest, meaning } = first.look.inUse;
   // Two versions of Picket may parse one text differently.
-  const differs = ({ look: { inUse } }: Looked): boolean =>
+  const differs = ({ look: { inUse } }: MemberVersions): boolean =>
     inUse.digest !== digest && inUse.meaning !== meaning;
   if (top.some(differs)) return conflict(highest, top, deps);
   if (all.every(({ look }) => look.inUse.digest === digest)) await deps.settle(first.look.inUse);
-  else await take(deps, first.node, digest, 'the highest version when the cluster first met');
+  else await applyFrom(deps, first.node, digest, 'the highest version when the cluster first formed');
   return undefined;
 }
 
-/** Takes up a newer file when the cluster starts again, all members have the same one, and nothing runs. */
+/** Applies a newer file after a cluster restart, if all members have the same one and no service is running. */
 export async function takeNewFiles(deps: FirstDeps): Promise<void> {
   const { file } = deps.localConfig;
   if (file === undefined) return;
-  const all = await looks(deps);
+  const all = await queryMembers(deps);
   if (all?.every(({ look }) => look.file?.digest === file.digest) !== true || !deps.nothingRuns()) return;
-  await take(deps, deps.self, file.digest, 'the same newer file on all nodes when the cluster started');
+  await applyFrom(deps, deps.self, file.digest, 'all nodes had the same newer file when the cluster started');
 }
 
-/** The versions of all members; undefined when one of them does not answer, or the view is over. */
-async function looks(deps: FirstDeps): Promise<readonly Looked[] | undefined> {
-  const found = await Promise.all(deps.members.map((node) => lookAt(deps, node)));
+/** Returns the versions of all members, or undefined if a member does not respond or the view has ended. */
+async function queryMembers(deps: FirstDeps): Promise<readonly MemberVersions[] | undefined> {
+  const found = await Promise.all(deps.members.map((node) => queryMember(deps, node)));
   const known = found.filter((one) => one !== undefined);
   return deps.stopped() || known.length < found.length ? undefined : known;
 }
 
-async function lookAt(deps: FirstDeps, node: NodeId): Promise<Looked | undefined> {
+async function queryMember(deps: FirstDeps, node: NodeId): Promise<MemberVersions | undefined> {
   if (node === deps.self) return { node, look: deps.localConfig.look() };
   for (let tries = 0; tries < TRIES && !deps.stopped(); tries++) {
     const look = await deps.ask(node, 'look', {}, deps.deadtime());
     if (!(look instanceof Error)) return { node, look: look as ConfigLook };
-    deps.log.warn({ node, reason: look.message }, 'a member does not tell which cluster.xml it uses');
-    await pause(deps.clock, LOOK_AGAIN_MS);
+    deps.log.warn({ node, reason: look.message }, 'a member did not report its cluster.xml version');
+    await pause(deps.clock, RETRY_MS);
   }
   return undefined;
 }
 
-function conflict(version: number, all: readonly Looked[], { nodeName, path }: FirstDeps): Advice {
+function conflict(version: number, all: readonly MemberVersions[], { nodeName, path }: FirstDeps): Advice {
   const list = all.map(({ node, look }) => `${nodeName(node)} ${shortDigest(look.inUse.digest)}`).join(', ');
   const different = [...Map.groupBy(all, ({ look }) => look.inUse.digest).values()].flatMap(
     ([one]) => one ?? [],
   );
-  const condition = { kind: 'repaired', what: 'this file is the right one' } as const;
+  const condition = { kind: 'repaired', what: 'this is the correct file' } as const;
   const pushes = different.map(({ node }) => {
     const on = nodeName(node);
     return advise`on ${on}: ${{ ...picket('config', 'push', path), on, condition }}`;
   });
-  const what = `cluster.xml has version ${version} on several nodes, with different content (${list})`;
-  return advise`${what}: put the right one in force, ${joined(pushes, ', or ')}`;
+  const what = `cluster.xml version ${version} has different content on different nodes (${list})`;
+  return advise`${what}. Apply the correct one ${joined(pushes, ', or ')}`;
 }
 
-async function take(deps: FirstDeps, node: NodeId, digest: string, why: string): Promise<void> {
+async function applyFrom(deps: FirstDeps, node: NodeId, digest: string, why: string): Promise<void> {
   const { self, localConfig, ask, nodeName } = deps;
   const answer = node === self ? undefined : await ask(node, 'fetch', { digest }, deps.deadtime());
   const text =

@@ -1,4 +1,4 @@
-/** Checks a cluster.xml against the hosts of the members. Each daemon looks at its own; nothing is changed. */
+/** Checks a cluster.xml against the members' hosts. Each daemon inspects its own host and changes nothing. */
 
 import type { ConfigCheck, ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -16,12 +16,12 @@ export interface NodesToCheck {
 }
 
 export const HOST_CHECK_MS: Millis = 15_000;
-/** Extra time for the transfer, and for reading a large file there. */
-const ROOM_MS: Millis = 5_000;
-/** Time that a push waits for host checks once its version is in force: they run at the same time. */
+/** Extra time for the transfer and for parsing a large file on the member. */
+const MARGIN_MS: Millis = 5_000;
+/** How long a push waits for the concurrent host checks once its version is active. */
 const AFTER_PUSH_MS: Millis = 2_000;
 
-/** Asks all other nodes at once. Never rejects. */
+/** Queries all other nodes concurrently. Never rejects. */
 export async function checkOnOthers(
   { self, nodes, view, rpc }: NodesToCheck,
   what: TextToCheck,
@@ -30,34 +30,34 @@ export async function checkOnOthers(
   const checks = others.map(async (node): Promise<ConfigNodeCheck> => {
     const unknown = (reason: string): ConfigNodeCheck => ({ node: node.name, problems: null, reason });
     const member = view?.members.find(({ id }) => id === node.id);
-    if (member === undefined) return unknown('it is no member of the cluster now');
-    const answer = await rpc.configure(member, 'check', what, HOST_CHECK_MS + ROOM_MS);
-    if (answer instanceof Error) return unknown(`it did not answer: ${answer.message}`);
+    if (member === undefined) return unknown('it is not a member of the cluster');
+    const answer = await rpc.configure(member, 'check', what, HOST_CHECK_MS + MARGIN_MS);
+    if (answer instanceof Error) return unknown(`it did not respond: ${answer.message}`);
     const { problems } = answer as { readonly problems?: readonly ConfigProblem[] };
-    if (!Array.isArray(problems)) return unknown('its picketd is too old to look at its host');
+    if (!Array.isArray(problems)) return unknown('its picketd is too old to check the host');
     return { node: node.name, problems, reason: null };
   });
   return { nodes: await Promise.all(checks) };
 }
 
-/** The result of a push, with the problems of the hosts that are known soon after. Never rejects. */
+/** Adds to the result of a push any host problems that are reported shortly afterward. Never rejects. */
 export async function withHostFindings(
   pushed: Promise<ConfigPushResult>,
-  looks: readonly Promise<readonly ConfigNodeCheck[]>[],
+  hostChecks: readonly Promise<readonly ConfigNodeCheck[]>[],
   clock: Clock,
 ): Promise<ConfigPushResult> {
   const known: ConfigNodeCheck[] = [];
-  const all = looks.map((look) => look.then((checks) => known.push(...checks)));
+  const all = hostChecks.map((hostCheck) => hostCheck.then((checks) => known.push(...checks)));
   const result = await pushed;
   if (!result.ok) return result;
   const over = new AbortController();
   await Promise.race([Promise.allSettled(all), pause(clock, AFTER_PUSH_MS, over.signal)]);
   over.abort();
-  const told = known
+  const findings = known
     .toSorted((a, b) => a.node.localeCompare(b.node))
     .flatMap(({ node, problems }) => formatProblems(problems ?? []).map((line) => ({ node, line })));
-  // Most hosts of a cluster are alike.
-  const lines = [...Map.groupBy(told, ({ line }) => line)].map(
+  // Identical lines are merged because most hosts in a cluster are alike.
+  const lines = [...Map.groupBy(findings, ({ line }) => line)].map(
     ([line, nodes]) => `${nodes.map(({ node }) => node).join(', ')}: ${line}`,
   );
   return { ...result, problems: [...result.problems, ...lines] };

@@ -1,6 +1,6 @@
 /**
- * A member's own configuration: which version it uses, which texts it has stored, and how it gets the one in force. It
- * uses a version only when the ledger says that it is in force, and stores its text before it says that it has it.
+ * A member's local configuration: the version in use, the stored texts, and fetching the active version. A member uses
+ * a version only once the ledger records it as active, and stores the text before acknowledging it.
  */
 
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
@@ -21,10 +21,10 @@ import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, createConfigFile, hiddenYet, nameFor } from './file.ts';
 import { atStart, restartObjections, withRunning } from './restart-parts.ts';
 
-/** A member's answer to `look`: versions and digests. */
+/** A member's reply to the `look` request: versions and digests. */
 export interface ConfigLook {
   readonly inUse: ConfigName;
-  /** The file as the daemon read it when it began, or when it was reloaded. */
+  /** The file as read at daemon startup or at the last reload. */
   readonly file: ConfigName | null;
 }
 
@@ -32,13 +32,13 @@ export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly source: ConfigurationSource;
   readonly nodeName: string;
   readonly ledger: () => Ledger;
-  /** Whether this node is a member: versions can be put in force. */
+  /** Whether this node is a member, so that versions can be applied. */
   readonly inView: () => boolean;
-  /** A text with that digest from another member; undefined when none has it. Never rejects. */
+  /** Fetches the text with that digest from another member; undefined if no member has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
-  /** Objections of this host to that version, one line each. Never rejects. */
+  /** Returns the reasons why this host cannot use that version, one per line. Never rejects. */
   readonly hostObjections: (next: ClusterConfig) => Promise<readonly string[]>;
-  /** Called when this node has changed to another configuration; `added`: services that the one before did not have. */
+  /** Called when this node has switched to another configuration. `added` lists the new services. */
   readonly use: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
 }
 
@@ -48,9 +48,9 @@ export interface LocalConfig {
   /** The version in use, with its text. */
   readonly current: Configuration;
   readonly file: Configuration | undefined;
-  /** Call this when the ledger has changed: takes up the version in force, at once if its text is here. */
+  /** Must be called when the ledger changes. Switches to the active version, immediately if its text is stored here. */
   follow(): void;
-  /** Why nothing may be started here: this node does not use the version in force. Undefined when it does. */
+  /** Why starts are blocked here because this node is not using the active version; undefined if it is. */
   behind(): string | undefined;
   look(): ConfigLook;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
@@ -59,7 +59,7 @@ export interface LocalConfig {
   textOf(digest: string): Promise<string | undefined>;
   /** The configuration with that digest, from this node's own store. Never rejects. */
   earlier(digest: string): Promise<ClusterConfig | undefined>;
-  /** Parses a text from a person, with masked values (`picket config show`) filled in. Never rejects. */
+  /** Parses an operator's text, filling in masked values (`picket config show`). Never rejects. */
   complete(text: string, name: string): Promise<ReadFile>;
   /** See ConfigFile. */
   readonly reread: ConfigFile['reread'];
@@ -90,7 +90,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   let noted: string | undefined;
   let stopped = false;
 
-  function inForce(): ConfigRecord | undefined {
+  function active(): ConfigRecord | undefined {
     return configRecord(deps.ledger());
   }
 
@@ -117,16 +117,16 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   async function catchUp(record: ConfigRecord): Promise<void> {
     const { digest } = record;
     fetching = digest;
-    while (!stopped && inForce()?.digest === digest && current.digest !== digest) {
+    while (!stopped && active()?.digest === digest && current.digest !== digest) {
       const text = (await source.store.get(digest)) ?? (await deps.fetch(digest));
       const wrong = text === undefined ? undefined : await keep(text, digest);
       if (text === undefined) {
-        const words = `no member that is here has its text: picket config push puts a later version in force`;
+        const words = `no online member has its text; apply a newer version with picket config push`;
         failure = { digest, words };
       } else if (wrong !== undefined && wrong.length > 0) {
-        failure = { digest, words: `it can't be used here: ${wrong[0]}` };
+        failure = { digest, words: `it cannot be used here: ${wrong[0]}` };
       }
-      // Another version may have come in force meanwhile, or this one may have been stored by a push.
+      // By now another version may be active, or a push may have stored this one.
       follow();
       if (held.has(digest)) break;
       await pause(clock, FETCH_AGAIN_MS);
@@ -136,7 +136,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
 
   /** Parses the text and stores it; resolves with its problems. */
   async function keep(text: string, digest: string): Promise<readonly string[]> {
-    if (checksum(text) !== digest) return ['the text was changed on its way'];
+    if (checksum(text) !== digest) return ['the text was corrupted in transit'];
     const { configuration, problems } = await source.parse(text, `${deps.nodeName}: cluster.xml`);
     if (configuration === undefined) return problems;
     try {
@@ -150,7 +150,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   }
 
   function follow(): void {
-    const record = inForce();
+    const record = active();
     if (stopped || record === undefined) return;
     const known = held.get(record.digest);
     if (known === undefined) {
@@ -162,17 +162,17 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   }
 
   function behind(): string | undefined {
-    const record = inForce();
+    const record = active();
     if (record === undefined || record.digest === current.digest) return undefined;
     const words = failure?.digest === record.digest ? failure.words : 'it is being fetched';
-    return `version ${record.version} of cluster.xml is in force, this node uses ${current.config.version}: ${words}`;
+    return `cluster.xml version ${record.version} is active, but this node uses version ${current.config.version}: ${words}`;
   }
 
   async function complete(text: string, name: string): Promise<ReadFile> {
-    const inForce = current;
-    const read = await source.complete(text, name, inForce.text);
-    // Another version has come in force meanwhile, perhaps with other passwords.
-    if (current !== inForce && read.masked === true) return complete(text, name);
+    const active = current;
+    const read = await source.complete(text, name, active.text);
+    // Another version became active during the call, and its passwords may differ.
+    if (current !== active && read.masked === true) return complete(text, name);
     const late = read.masked === true ? behind() : undefined;
     if (late === undefined) return read;
     return { configuration: undefined, problems: [hiddenYet(name, late)] };
@@ -197,14 +197,14 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     async prepare(text, digest) {
       const { configuration, problems } = await source.parse(text, `${deps.nodeName}: cluster.xml`);
       if (configuration === undefined) return problems;
-      const record = inForce();
+      const record = active();
       const { version } = configuration.config;
       if (record !== undefined && version <= record.version)
-        return [`${deps.nodeName}: version ${record.version} is in force: config_version must be higher`];
+        return [`${deps.nodeName}: config_version must be higher than the active version, ${record.version}`];
       // A coordinator with an older version of Picket does not fill in masked values.
       if (text.includes(MASK) && (await source.complete(text, '', current.text)).configuration?.text !== text)
         return [
-          `${deps.nodeName}: hidden values (${MASK}) would replace the true ones: write these into the file`,
+          `${deps.nodeName}: masked values (${MASK}) would replace the real ones: put the real values in the file`,
         ];
       const objections = [
         ...restartObjections(running, configuration.config),
@@ -233,9 +233,9 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
 }
 
 /**
- * Configuration that a daemon begins with. Its file may be newer than the version in force. Then two things are taken
- * from the file: what only a restart can change, so that such a change can be made node by node, and the logins of
- * fence devices. All else waits until the file is pushed.
+ * Returns the configuration that a daemon starts with. If the file is newer than the active version, two things are
+ * taken from it: settings that require a restart, so that they can be changed one node at a time, and fence device
+ * credentials. All other changes wait until the file is pushed.
  */
 export function runningConfig({ first, file }: ConfigurationSource): ClusterConfig {
   const next = file.configuration?.config;

@@ -1,6 +1,6 @@
 /**
- * Everything about the configuration on one node: the member's local configuration, the coordinator's part while this
- * node is one, and the answers for operators. The node itself only passes on events.
+ * Configuration management on one node: the local configuration, the coordinator's duties while this node has that
+ * role, and the handlers for operator requests. The node itself only forwards events.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
@@ -54,25 +54,25 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
 
 export interface ConfigManager extends HandlersOf<'config'> {
   readonly localConfig: LocalConfig;
-  /** The configuration in use, plus stand-ins for services that are being removed. */
+  /** The configuration in use, plus placeholders for services that are being removed. */
   readonly managed: ClusterConfig;
-  /** Call this first: stores the version that this daemon begins with. Never rejects. */
+  /** Must be called first. Stores the version that this daemon starts with. Never rejects. */
   begin(): Promise<void>;
   lead(view: View, parts: Pick<ConfigCoordinatorDeps, 'services' | 'submit' | 'quorate'>): ConfigCoordinator;
   viewEnded(): void;
-  /** Why that service may not start here: by this node's ledger, another one still has a resource that it needs. */
+  /** Why the service must not start here: according to the local ledger, another service holds one of its resources. */
   heldBack(service: string): string | undefined;
   follow(): void;
   /** Services that are being removed, from the last version that had them. Never rejects. */
   removed(): Promise<readonly ServiceConfig[]>;
   earlier(digest: string, service: string): Promise<ServiceConfig | undefined>;
-  /** Answers a question of another member. Never rejects. */
+  /** Handles a request from another member. Never rejects. */
   answer(from: Member, request: Extract<Request, { type: 'configure' }>): Promise<object>;
-  /** Like `push`, but does not report what the members' hosts lack for new resources. */
+  /** Like `push`, but does not report missing prerequisites for new resources on the members' hosts. */
   apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
   readonly digest: string;
   readonly path: string;
-  /** Removes the secrets of all configurations that this daemon has used from the output of a program. */
+  /** Removes the secrets of every configuration that this daemon has used from a program's output. */
   readonly redact: Redactor['redact'];
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
@@ -116,7 +116,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     log,
   });
 
-  /** Text of a version from another member. The coordinator is asked first: it is most likely to have it. */
+  /** Fetches a version's text from another member, starting with the coordinator, which is most likely to have it. */
   async function fetch(digest: string): Promise<string | undefined> {
     const view = deps.membership().agreement.activeView;
     const others = (view?.members ?? []).filter((member) => !sameMember(member, self));
@@ -138,7 +138,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     timeout: number,
   ): Promise<unknown> {
     const member = view.members.find(({ id }) => id === node);
-    if (member === undefined) return new Error(`node ${node} is no member`);
+    if (member === undefined) return new Error(`node ${node} is not a member`);
     return deps.rpc().configure(member, step, argument, timeout);
   }
 
@@ -174,14 +174,14 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     };
   }
 
-  /** The command with its masked values filled in, or the problems of its text. */
+  /** Returns the command with its masked values filled in, or the problems in its text. */
   async function complete(command: ConfigPushCommand): Promise<ConfigPushCommand | ConfigPushResult> {
     const { configuration, problems } = await localConfig.complete(
       command.text,
       command.name ?? 'cluster.xml',
     );
     if (configuration !== undefined) return { ...command, text: configuration.text };
-    const message = 'cluster.xml has errors; the configuration in use stays';
+    const message = 'cluster.xml has errors; the active configuration is unchanged';
     return { ok: false, code: 'INVAL', message, problems };
   }
 
@@ -195,7 +195,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     if ('ok' in command) return command;
     if (configCoordinator !== undefined) return configCoordinator.push(command);
     const result: object = await deps.rpc().forward('config-push', command);
-    // When the coordinator could not be asked, the answer is a CommandResult, without these fields.
+    // If the coordinator was unreachable, the result is a CommandResult, which lacks these fields.
     return { ok: false, problems: [], ...result } as unknown as ConfigPushResult;
   }
 
@@ -206,7 +206,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const { config } = localConfig;
       if (managed?.config !== config || managed.ledger !== ledger) {
         const all = withRetired(config, ledger);
-        // Keep the object while the services are the same: others keep tables by its identity.
+        // The object is reused while the services are unchanged, because other code caches by its identity.
         const isSame = managed?.config === config && sameServices(managed.all, all);
         managed = { config, ledger, all: isSame ? (managed?.all ?? all) : all };
       }
@@ -215,7 +215,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     async begin() {
       const { config, digest, text } = source.first;
       await source.store.put(config.version, digest, text).catch((error: unknown) => {
-        log.warn({ error }, 'the configuration in use could not be kept beside the ledger');
+        log.warn({ error }, 'cannot store the active configuration in the state directory');
       });
     },
     lead(view, parts) {

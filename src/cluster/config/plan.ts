@@ -1,4 +1,4 @@
-/** Effects of a new cluster.xml on the services: which ones have to follow it, and what stands against it now. Pure. */
+/** Plans the effects of a new cluster.xml: which services must be updated, and what currently prevents that. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ChangingService, ConfigRecord } from '#src/cluster/ledger/config-record.ts';
@@ -15,15 +15,15 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface ConfigPlan {
   readonly deltas: readonly ServiceDelta[];
-  /** Services that have to follow, for the record of the new version. */
+  /** Services that must be updated, for the new version's ledger record. */
   readonly changing: readonly ChangingService[];
-  /** Services that only the new version has. */
+  /** Services that exist only in the new version. */
   readonly added: readonly ServiceConfig[];
-  /** Why the version can't be put in force now, one line each, with the way out. */
+  /** Reasons why the version cannot be applied now, one per line, each with its remedy. */
   readonly objections: readonly Advice[];
 }
 
-/** `record`: of the version in force. Services that do not follow that one yet are carried over. */
+/** `record` belongs to the active version. Its pending service updates are carried over. */
 export function planChange(
   before: ClusterConfig,
   after: ClusterConfig,
@@ -43,7 +43,7 @@ export function planChange(
   for (const old of [...unfinished.values()].map((change) => unlessTaken(change, used))) {
     const now = changing.get(old.service);
     const stops = [...new Set([...old.stops, ...(now?.stops ?? [])])];
-    // A new service that has not been probed yet is still to be probed.
+    // A new service that has not been probed yet still needs its probe.
     const what = old.what === 'added' && now?.what !== 'removed' ? 'added' : (now?.what ?? old.what);
     changing.set(old.service, { ...old, ...now, what, stops });
   }
@@ -52,7 +52,7 @@ export function planChange(
   return { deltas, changing: [...changing.values()], added, objections };
 }
 
-/** A guest that was to be left running is stopped after all when a service of the new version has it. */
+/** A guest that was to be left running must be stopped after all if a service in the new version uses it. */
 function unlessTaken(change: ChangingService, used: ReadonlySet<string>): ChangingService {
   if (change.leave !== true || !change.stops.some((id) => used.has(id))) return change;
   const { leave: _, ...stopped } = change;
@@ -85,12 +85,12 @@ function objection(
     return advise`${service} is still being removed: wait until it is gone (${picket('status')}), then push again`;
   if (entry === undefined || entry.owner === 0 || delta.leftAlone) return undefined;
   if (changeOf(delta) === undefined) return undefined;
-  const does = change === 'removed' ? 'it would be removed' : 'its resources would change';
+  const effect = change === 'removed' ? 'would be removed' : 'its resources would change';
   if (isUnmanaged(ledger, service)) {
-    const wayOut = entry.frozen ? picket('thaw', service) : picket('maintenance', 'off');
-    return advise`${service} is ${entry.frozen ? 'frozen' : 'in maintenance'} and ${does}: first ${wayOut}`;
+    const remedy = entry.frozen ? picket('thaw', service) : picket('maintenance', 'off');
+    return advise`${service} is ${entry.frozen ? 'frozen' : 'in maintenance'} and ${effect}: first run ${remedy}`;
   }
   if (!needsCleaning(entry)) return undefined;
   const disable = disableWhenClean(service, entry, nodes);
-  return advise`${service} is ${entry.state} (${entry.why}) and ${does}: clean up by hand, then ${disable}, then push again`;
+  return advise`${service} is ${entry.state} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then push again`;
 }

@@ -1,19 +1,19 @@
 /**
- * Parts of cluster.xml that a daemon takes up only when it starts: who the nodes are and how they hear each other.
- * Tells which changes of them stand against a new version, and how a daemon that runs with other parts uses a version.
- * Pure.
+ * The parts of cluster.xml that a daemon reads only at startup, such as the nodes and their heartbeat settings. This
+ * module detects changes to them that block a new version, and combines a version with the settings that a daemon
+ * started with.
  */
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 
-/** Why the new version can't be put in force while daemons run, one line each, with the way out; empty when it can. */
+/** Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy. */
 export function restartObjections(running: ClusterConfig, next: ClusterConfig): readonly string[] {
   const objections: string[] = [];
   const restart =
-    'copy the file to all nodes as cluster.xml and restart picket there (picket restart-daemon), then push it';
+    'copy the file to all nodes as cluster.xml, restart picket on each (picket restart-daemon), then push the file';
   if (running.name !== next.name) {
     objections.push(
-      "the cluster's name changed: stop picket on all nodes, copy the file there, and start it again",
+      'the cluster name changed: stop picket on all nodes, copy the file to each, and start picket again',
     );
   }
   if (!sameJson(running.heartbeat, next.heartbeat)) objections.push(`<heartbeat> changed: ${restart}`);
@@ -24,7 +24,7 @@ export function restartObjections(running: ClusterConfig, next: ClusterConfig): 
   return objections;
 }
 
-/** The version as a daemon that started with `running` uses it: those parts stay as they are until it is restarted. */
+/** Returns the version as used by a daemon that started with `running`, whose startup-only settings remain in effect. */
 export function withRunning(next: ClusterConfig, running: ClusterConfig): ClusterConfig {
   const { noQuorumGrace, noQuorumPolicy } = next.quorum;
   const { watchdog: _, ...rest } = next;
@@ -43,13 +43,13 @@ export function withRunning(next: ClusterConfig, running: ClusterConfig): Cluste
 }
 
 /**
- * Configuration at the start of a daemon whose file is newer than the version in force. From the file come the parts
- * that are taken up only at a start, and the logins of fence devices: a node that is alone and has a wrong password
- * could not correct it otherwise, as only a view can put a version in force. Never other devices: an unfinished file
- * may lack one of two power supplies.
+ * Returns the startup configuration of a daemon whose file is newer than the active version. The file supplies the
+ * startup-only settings and the fence device credentials. Without the latter, a lone node could never correct a wrong
+ * password, because applying a version requires a view. The set of devices is never taken from the file, because an
+ * unfinished file may omit one of two power supplies.
  */
-export function atStart(inForce: ClusterConfig, file: ClusterConfig): ClusterConfig {
-  const begins = withRunning(inForce, file);
+export function atStart(active: ClusterConfig, file: ClusterConfig): ClusterConfig {
+  const begins = withRunning(active, file);
   const nodes = begins.nodes.map((node) => {
     const fence = file.nodes.find(({ id }) => id === node.id)?.fence ?? [];
     return sameJson(withoutLogin(fence), withoutLogin(node.fence)) ? { ...node, fence } : node;
@@ -57,7 +57,7 @@ export function atStart(inForce: ClusterConfig, file: ClusterConfig): ClusterCon
   return { ...begins, nodes };
 }
 
-/** Attributes that decide who may log in to a device and how, but not which device or outlet it is. */
+/** Attributes that control how to log in to a device, but not which device or outlet is used. */
 const LOGIN: ReadonlySet<string> = new Set([
   ...['login', 'username', 'user', 'passwd', 'password', 'passwd_script', 'password_script'],
   ...['auth', 'cipher', 'lanplus', 'privlvl', 'identity_file', 'secure', 'ssh', 'ssl', 'ssl_insecure'],
@@ -77,7 +77,7 @@ function identities({ nodes }: ClusterConfig): unknown {
   return nodes.map(({ id, name, votes: own, addresses }) => ({ id, name, own, addresses }));
 }
 
-/** Quorum settings that need a restart. Grace and policy do not: they are read when they matter. */
+/** Quorum settings that require a restart. The grace period and policy do not, because they are read on demand. */
 function votes({ quorum }: ClusterConfig): unknown {
   const { noQuorumGrace: _grace, noQuorumPolicy: _policy, ...counted } = quorum;
   return counted;

@@ -1,7 +1,7 @@
 /**
- * `picket config restore VERSION`: an earlier version comes in force again as a push of its own text, secrets included,
- * under the next number. `picket config restore --file` writes the version in force over the file on this node,
- * whichever that is by then: a proposed command must not mean something else a moment later.
+ * `picket config restore VERSION` pushes the text of an earlier version, including its secrets, under the next version
+ * number. `picket config restore --file` overwrites this node's file with the active version. It takes no version
+ * number, so that a suggested command keeps its meaning if the active version changes.
  */
 import type { ConfigRestoreCommand } from '#src/api/operations.ts';
 import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
@@ -16,59 +16,62 @@ export interface RestoreDeps {
   readonly nodeName: string;
   readonly localConfig: Pick<LocalConfig, 'behind' | 'config' | 'current' | 'reread' | 'replaceFile'>;
   readonly history: () => Promise<readonly HistoryEntry[]>;
-  /** Text of a version, from this node or another member; undefined when none has it. */
+  /** Gets a version's text from this node or another member; undefined if no member has it. */
   readonly textOf: (digest: string) => Promise<string | undefined>;
   readonly push: (command: ConfigPushCommand) => Promise<ConfigPushResult>;
 }
 
-/** Carries out `picket config restore`. Never rejects. */
+/** Executes `picket config restore`. Never rejects. */
 export async function restoreVersion(
   deps: RestoreDeps,
   command: ConfigRestoreCommand,
 ): Promise<ConfigPushResult> {
   const { source, localConfig, nodeName } = deps;
   const { current } = localConfig;
-  const inForce = `${nameOf(current)} is in force`;
+  const active = `${nameOf(current)} is active`;
   const behind = localConfig.behind();
   if (behind !== undefined) return refused('AGAIN', `${nodeName}: ${behind}`);
-  if ('file' in command) return restoreFile(deps, inForce);
+  if ('file' in command) return restoreFile(deps, active);
   const { version, who, why } = command;
   if (version === current.config.version)
-    return refused('INVAL', `${inForce}: to write it over this node's file, picket config restore --file`);
+    return refused(
+      'INVAL',
+      `${active}; to overwrite this node's file with it, run picket config restore --file`,
+    );
   const entry = (await deps.history()).find((one) => one.version === version);
   const text = entry === undefined ? undefined : await deps.textOf(entry.digest);
   const next = text === undefined ? undefined : source.withVersion(text, current.config.version + 1);
   if (text === undefined || next === undefined)
     return refused(
       'INVAL',
-      `${nodeName} has no version ${version}: picket config history lists what there is`,
+      `${nodeName} has no version ${version}; picket config history lists the available versions`,
     );
   const { configuration } = await source.parse(next, `version ${version}`);
   const isSame = configuration !== undefined && meaning(configuration.config) === meaning(current.config);
-  if (isSame) return refused('INVAL', `${inForce} and says the same as version ${version}`);
+  if (isSame) return refused('INVAL', `${active} and is equivalent to version ${version}`);
   const reason = `version ${version} restored${why === '' ? '' : `: ${why}`}`;
   const pushed = await deps.push({ text: next, name: `version ${version}`, who, why: reason });
   const needsRestart =
     configuration && restartObjections(localConfig.config, configuration.config).length > 0;
   if (pushed.code !== 'FAIL' || !needsRestart) return pushed;
-  const file = `picket config show ${version} > cluster.xml prints the file; give it a config_version above`;
+  const file = `picket config show ${version} > cluster.xml saves the file; set its config_version higher than`;
   return { ...pushed, problems: [...pushed.problems, `${file} ${current.config.version}`] };
 }
 
 async function restoreFile(
   { source, localConfig, nodeName }: RestoreDeps,
-  inForce: string,
+  active: string,
 ): Promise<ConfigPushResult> {
   const { configuration } = await localConfig.reread();
   const where = `${source.path} on ${nodeName}`;
   if (configuration?.digest === localConfig.current.digest)
-    return refused('INVAL', `${inForce}, and ${where} holds it: there is nothing to restore`);
+    return refused('INVAL', `${active}, and ${where} already matches it; there is nothing to restore`);
   const problem = await localConfig.replaceFile();
   if (problem !== undefined) return refused('FAIL', problem);
   return {
     ok: true,
     code: 'SUCCESS',
-    message: `${inForce}; ${where} holds it again. What stood there is in picket config history, or else in ${source.path}.old`,
+    message: `${active}; ${where} now matches it. The previous content is in picket config history or in ${source.path}.old`,
     problems: [],
   };
 }

@@ -1,7 +1,7 @@
 /**
- * Rollout by the coordinator after a new version is in force: every service that the change touches is brought to it,
- * and only those. First all give up what goes or changes, then each starts what is new to it, as soon as no other
- * service still has it. What is left to do is in the ledger, so the next coordinator goes on from there.
+ * The coordinator's rollout of a newly active version. Only the affected services are updated. They all first release
+ * their removed or changed resources. Each then starts its new resources as soon as no other service holds them. The
+ * remaining work is recorded in the ledger, so the next coordinator can resume it.
  */
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
@@ -17,9 +17,9 @@ import type { Operation } from '#src/wire/frame-types.ts';
 import { heldBy } from './held-back.ts';
 
 export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
-  /** The version in force, without stand-ins for removed services. */
+  /** The active version, without placeholders for removed services. */
   readonly config: () => ClusterConfig;
-  /** The record as this coordinator has it: ahead of the ledger while it is being stored. */
+  /** The coordinator's copy of the record, which is ahead of the ledger while it is being stored. */
   readonly record: () => ConfigRecord | undefined;
   /** The record that all members have stored. */
   readonly settled: () => ConfigRecord | undefined;
@@ -33,38 +33,38 @@ export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeNa
   /** Services in the ledger that the configuration does not have. */
   readonly retired: () => readonly string[];
   readonly members: ReadonlySet<NodeId>;
-  /** Whether Picket must leave the service alone now: it is frozen, or all are in maintenance. */
+  /** Whether the service is unmanaged now, because it is frozen or the cluster is in maintenance. */
   readonly unmanaged: (service: string) => boolean;
   /**
-   * Names of the lost nodes. While there are any, nothing is changed: of two nodes either may be fenced, and the one that
-   * goes on must have the whole change before it.
+   * Names of the lost nodes. The rollout pauses while there are any: in a two-node cluster either node may be fenced,
+   * and the survivor must still see the whole change as pending.
    */
   readonly lost: () => readonly string[];
-  /** Whether that node uses the version in force. */
+  /** Whether that node uses the active version. */
   readonly follows: (node: NodeId) => boolean;
   readonly self: NodeId;
 }
 
 export interface Rollout {
-  /** Takes every step that is possible now. Call it when anything changed. */
+  /** Takes every step that is currently possible. Must be called after every change. */
   look(): void;
   /** Why that service may not start now; undefined when it may. */
   heldBack(service: string): string | undefined;
-  /** Where and why a new service may run although its stop was ordered; undefined when that is settled. */
+  /** Where and why a new service may still be running after a stop command; undefined once that is resolved. */
   unclear(service: string): string | undefined;
   /**
-   * Records that a service has given up its old resources. Call it when its start is due and not ordered yet, so that
-   * it runs nowhere. Otherwise two services that want each other's resources would wait for each other. Resolves when
-   * that is stored.
+   * Records that a service has released its old resources. Must be called when its start is due but not yet requested,
+   * so that it is not running anywhere. Otherwise two services that swap resources would deadlock. Resolves when the
+   * record is stored.
    */
   gaveUp(service: string): Promise<void>;
-  /** Begins nothing more, and resolves when nothing is in progress. */
+  /** Starts no further steps, and resolves when none is in progress. */
   pause(): Promise<void>;
   resume(): void;
   stop(): void;
 }
 
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 
 /** Result of a probe for a new service on one node. */
 interface Found {
@@ -75,7 +75,7 @@ interface Found {
 
 export function createRollout(deps: RolloutDeps): Rollout {
   const busy = new Map<string, Promise<void>>();
-  /** New services whose stop failed: on which nodes, and why they may run there. */
+  /** New services that failed to stop, with the nodes where they may be running and why. */
   const unclear = new Map<string, string>();
   let paused = false;
   let stopped = false;
@@ -92,7 +92,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     return deps.record()?.changing ?? [];
   }
 
-  /** Stores what is left to do for that service; `next` undefined: nothing. */
+  /** Stores the remaining work for the service. `next` is undefined if there is none. */
   async function store(
     id: string,
     next: ChangingService | undefined,
@@ -111,8 +111,8 @@ export function createRollout(deps: RolloutDeps): Rollout {
     const service = find(id);
     if (service === undefined) return 'it is no longer in cluster.xml';
     if (changing().some((change) => change.service === id && change.what === 'added'))
-      return 'it is new, and being looked for on all nodes';
-    // A resource is given up only when all members have stored that.
+      return 'it is new and is being probed on all nodes';
+    // A resource is released only once all members have stored the release.
     return heldBy(service, [...changing(), ...(deps.settled()?.changing ?? [])]);
   }
 
@@ -123,16 +123,16 @@ export function createRollout(deps: RolloutDeps): Rollout {
     await store(id, { ...change, stops: [] });
   }
 
-  /** Takes one step for one service; true when another one may follow at once. */
+  /** Takes one step for one service. Resolves with true if the next step may follow immediately. */
   async function follow(change: ChangingService): Promise<boolean> {
     const { service: id } = change;
     const entry = deps.services().entry(id);
-    // The record names no owner, but a member may still run it: until that is settled the service has given up nothing.
+    // The record has no owner, but a member may still run the service. It releases nothing until that is resolved.
     if ((entry?.owner ?? 0) === 0 && deps.services().inDoubt(id)) return false;
     if (find(id) === undefined) return remove(change, entry);
-    if (change.what === 'added') return lookFor(id);
+    if (change.what === 'added') return probeAndAdopt(id);
     if (entry === undefined || entry.owner === 0) {
-      // What it failed by may be corrected now.
+      // The change may have fixed the cause of the failure.
       if (entry?.held === false && entry.failedOn.length > 0)
         apply(id, { type: 'changed', why: 'its configuration changed' });
       await store(id, undefined);
@@ -153,7 +153,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     return !deps.unmanaged(id) && deps.members.has(owner) && deps.follows(owner);
   }
 
-  /** Stops a removed service like one that is disabled, then removes its record. */
+  /** Stops a removed service as if it were disabled, then removes its record. */
   async function remove(change: ChangingService, entry: ServiceEntry | undefined): Promise<boolean> {
     const { service: id } = change;
     if (entry === undefined || entry.owner === 0) {
@@ -175,12 +175,12 @@ export function createRollout(deps: RolloutDeps): Rollout {
     return false;
   }
 
-  /** Probes all members for a new service, and takes it over if it runs: by hand, or from before it was removed. */
-  async function lookFor(id: string): Promise<boolean> {
+  /** Probes all members for a new service and adopts it if it was started manually or survived an earlier removal. */
+  async function probeAndAdopt(id: string): Promise<boolean> {
     const nodes = [...deps.members];
-    const looks = await Promise.all(nodes.map((node) => deps.perform(node, id, 'probe')));
-    if (looks.some(({ kind }) => kind !== 'done') || stopped) return false;
-    const found = looks.map((look, index) => ({
+    const probes = await Promise.all(nodes.map((node) => deps.perform(node, id, 'probe')));
+    if (probes.some(({ kind }) => kind !== 'done') || stopped) return false;
+    const found = probes.map((look, index) => ({
       node: nodes[index] ?? 0,
       state: look.kind === 'done' ? look.state : ('may-run' as const),
       reason: look.reason,
@@ -194,19 +194,19 @@ export function createRollout(deps: RolloutDeps): Rollout {
       if (others.length > 0 && deps.unmanaged(id)) return false;
       const left = await stopOn(id, others);
       if (stopped) return false;
-      // When no node surely runs it, one with a failed stop becomes the owner: an operator has to see that.
+      // If no node definitely runs it, a node where the stop failed becomes the owner, so that an operator notices.
       const owner = first.state === 'running' ? first : (left[0] ?? first);
       for (const { node } of [first, ...left]) if (node !== owner.node) deps.services().doubt(id, node);
       takeOver(id, owner);
     }
     await deps.services().inForce(id);
     const entry = deps.services().entry(id);
-    // The ledger gets its entry now: from here on a report that it runs somewhere is about a known service.
+    // The entry is stored now, so that any later report that it is running refers to a known service.
     await store(id, undefined, entry === undefined ? undefined : [id, entry]);
     return true;
   }
 
-  /** Stops the service on other nodes: its record can name only one. Resolves with those where the stop failed. */
+  /** Stops the service on the other nodes, because it can have only one owner. Resolves with those that failed. */
   async function stopOn(id: string, others: readonly Found[]): Promise<readonly Found[]> {
     const stops = await Promise.all(others.map(({ node }) => deps.perform(node, id, 'stop')));
     const left = others.filter((_, index) => {
@@ -218,7 +218,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
   }
 
   function takeOver(id: string, { node, state, reason }: Found): void {
-    // A service without autostart is `disabled`; that is no reason to stop one that runs.
+    // A service without autostart begins as `disabled`, which is no reason to stop a running instance.
     if (deps.services().entry(id)?.state === 'disabled') apply(id, { type: 'enable', target: 0 });
     apply(id, { type: 'reported', node, state, reason });
   }
@@ -227,23 +227,23 @@ export function createRollout(deps: RolloutDeps): Rollout {
     deps.services().apply(id, event);
   }
 
-  /** Sends an order; true when it succeeded. A failure goes to the service's recovery, which stops all of it. */
+  /** Sends a command and resolves with whether it succeeded. A failure triggers recovery, which stops the service. */
   async function perform(id: string, node: NodeId, operation: Operation): Promise<boolean> {
     const done = await deps.perform(node, id, operation);
     if (stopped) return false;
     if (done.kind === 'done' && done.ok) return true;
     deps.log.warn(
       { service: id, node, operation, reason: done.reason },
-      'a service could not follow cluster.xml',
+      'cannot apply the cluster.xml change to a service',
     );
     if (done.kind === 'done') {
-      apply(id, { type: 'resource-failed', node, reason: `following cluster.xml: ${done.reason}` });
+      apply(id, { type: 'resource-failed', node, reason: `applying cluster.xml: ${done.reason}` });
       deps.services().evaluate();
     }
     return false;
   }
 
-  async function carryOut(change: ChangingService): Promise<void> {
+  async function execute(change: ChangingService): Promise<void> {
     const again = await follow(change);
     busy.delete(change.service);
     if (stopped) return;
@@ -251,9 +251,9 @@ export function createRollout(deps: RolloutDeps): Rollout {
       deps.services().evaluate();
       look();
     } else {
-      // Most waits end with a change of the ledger; only time ends that for a node that did not answer or does not
-      // follow yet.
-      timer ??= deps.clock.after(AGAIN_MS, () => {
+      // Most waits end with a ledger change, but a node that did not respond or is not using the version yet has to
+      // be polled.
+      timer ??= deps.clock.after(RETRY_MS, () => {
         timer = undefined;
         look();
       });
@@ -268,11 +268,11 @@ export function createRollout(deps: RolloutDeps): Rollout {
       if (busy.has(change.service)) continue;
       const { promise, resolve } = Promise.withResolvers<void>();
       busy.set(change.service, promise);
-      void carryOut(change).finally(resolve);
+      void execute(change).finally(resolve);
     }
   }
 
-  /** Services that neither cluster.xml nor the record's changes name: the ledger is older than the file. */
+  /** Services listed in neither cluster.xml nor the pending changes, because the ledger is older than the file. */
   function unnamed({ changing: named }: ConfigRecord): readonly ChangingService[] {
     const ids = new Set(named.map(({ service }) => service));
     const retired = deps.retired().filter((id) => !ids.has(id) && find(id) === undefined);

@@ -1,4 +1,4 @@
-/** Services touched by a push that do not start: a version that is in force, but starts nothing, was not wanted. */
+/** Reports services that fail to start after a push, because the operator expects more than an active version. */
 
 import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -7,24 +7,24 @@ import type { Millis } from '#src/host/ports.ts';
 
 export interface StartsDeps extends Pick<NodeContext, 'clock' | 'nextChange'> {
   readonly services: () => Pick<ServiceController, 'entry' | 'unplaced' | 'isPassing'>;
-  /** Whether another service is about to give up what that one waits for. */
+  /** Whether another service is about to release the resource that this service is waiting for. */
   readonly isNext: (service: string) => boolean;
   /** Services that already have a line in the result. */
   readonly reported: readonly string[];
-  /** Whether the version is still in force, and this node coordinates. */
+  /** Whether the version is still active and this node is still the coordinator. */
   readonly isCurrent: () => boolean;
 }
 
-/** Time to wait for starts: most are over then; `picket status` tells the rest. */
+/** How long to wait for starts. Most finish in this time, and `picket status` shows the rest. */
 const LONGEST_START_MS: Millis = 60_000;
 
-/** The result, plus a line for each service that does not start. Never rejects. */
+/** Adds a line to the result for each service that did not start. Never rejects. */
 export async function withStarts(
   done: ConfigPushResult,
   touched: readonly string[],
   { services, isNext, reported, nextChange, isCurrent, clock }: StartsDeps,
 ): Promise<ConfigPushResult> {
-  const isOnItsWay = (id: string): boolean => {
+  const isStarting = (id: string): boolean => {
     const entry = services().entry(id);
     if (entry === undefined || entry.held || entry.frozen) return false;
     if (['started', 'disabled', 'failed', 'error'].includes(entry.state)) return false;
@@ -32,21 +32,21 @@ export async function withStarts(
     return services().unplaced(id) === undefined || services().isPassing(id);
   };
   const end = clock.now() + LONGEST_START_MS;
-  while (isCurrent() && clock.now() < end && touched.some(isOnItsWay)) await nextChange();
+  while (isCurrent() && clock.now() < end && touched.some(isStarting)) await nextChange();
   if (!isCurrent()) return done;
   const idle = touched.flatMap((id) => {
     const entry = services().entry(id);
-    if (entry === undefined || isOnItsWay(id)) return [];
+    if (entry === undefined || isStarting(id)) return [];
     const isStuck = entry.state === 'failed' || entry.state === 'error';
     const why = isStuck ? entry.why : services().unplaced(id);
     return why === undefined ? [] : [{ id, why }];
   });
   if (idle.length === 0) return done;
-  const what = idle.length === 1 ? "1 service doesn't" : `${idle.length} services don't`;
-  const said = idle.filter(({ id }) => !reported.includes(id));
+  const what = idle.length === 1 ? '1 service did not' : `${idle.length} services did not`;
+  const unreported = idle.filter(({ id }) => !reported.includes(id));
   return {
     ...done,
     message: `${done.message}; ${what} start: ${idle.map(({ id }) => id).join(', ')}`,
-    problems: [...done.problems, ...said.map(({ id, why }) => `${id} does not start: ${why}`)],
+    problems: [...done.problems, ...unreported.map(({ id, why }) => `${id} did not start: ${why}`)],
   };
 }

@@ -1,4 +1,4 @@
-/** Waits in `picket status` for services that still run with an older config version. Pure. */
+/** The waits that `picket status` shows for services that still run with an older configuration version. */
 
 import { type ChangingService, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
@@ -39,21 +39,21 @@ function endOf(
 ): Ending {
   const entry = serviceEntry(ledger, service);
   if (entry !== undefined && needsCleaning(entry))
-    return advise`you have cleaned up by hand and run: ${disableWhenClean(service, entry, nodes)}`;
+    return advise`you have cleaned up manually and run: ${disableWhenClean(service, entry, nodes)}`;
   if (entry !== undefined && entry.owner !== 0 && isUnmanaged(ledger, service))
-    return toRun(joined(handsOn(service, entry.frozen, ledger), '; '));
+    return toRun(joined(stepsToManage(service, entry.frozen, ledger), '; '));
   const [lost] = lostAmong(nodes, ledger);
   if (lost !== undefined) return advise`${lost.name} is confirmed off`;
-  if (what === 'added') return advise`all nodes have looked whether it runs`;
-  if (leave === true) return advise`its node has let go of it`;
+  if (what === 'added') return advise`all nodes have probed the service`;
+  if (leave === true) return advise`its node has released it`;
   if (stops.length > 0) return advise`${stops.join(', ')} stopped`;
   const config = services.find(({ id }) => id === service);
   const held = config === undefined ? undefined : heldBy(config, changing);
-  return advise`it runs as the file says${held === undefined ? '' : ` (${held})`}`;
+  return advise`it is running with the new configuration${held === undefined ? '' : ` (${held})`}`;
 }
 
 /** Commands that let Picket manage the service again. */
-function handsOn(service: string, frozen: boolean, ledger: Ledger): readonly Advice[] {
+function stepsToManage(service: string, frozen: boolean, ledger: Ledger): readonly Advice[] {
   return [
     ...(inMaintenance(ledger) ? [advise`${picket('maintenance', 'off')}`] : []),
     ...(frozen ? [advise`${picket('thaw', service)}`] : []),

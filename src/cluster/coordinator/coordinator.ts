@@ -1,4 +1,4 @@
-/** Duties of this node as coordinator of one view: fences lost nodes, then runs the services. Dropped with the view. */
+/** This node's duties as coordinator of one view: fence lost nodes, then run the services. Discarded with the view. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -65,9 +65,9 @@ export interface CoordinatorDeps
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly agents: AgentRegistry;
   readonly submit: Submit;
-  /** Sends an order to a member about a service there; `target`: of a migration. */
+  /** Sends a service command to a member. `target` is the destination of a migration. */
   readonly perform: Perform;
-  /** Reports why a migration does not end yet, for status. */
+  /** Reports why a migration has not finished yet, for the status. */
   readonly saidOnTheWay: (service: string, words: string) => void;
   readonly readBmcTimer: ReadBmcTimer;
   readonly fenceAsked: (node: NodeId) => FenceWish | undefined;
@@ -77,9 +77,9 @@ export interface CoordinatorDeps
   readonly resumedSince: () => Millis | undefined;
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
-  /** Nodes whose daemon restarts, and which are waited for: nothing is started then. */
+  /** Nodes whose daemon is restarting. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
-  /** Text about a node that is recorded as off and is heard; nothing is started then. */
+  /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
   readonly falseFence: () => string | undefined;
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
   readonly changed: () => void;
@@ -89,23 +89,23 @@ export interface Coordinator {
   readonly view: View;
   readonly fences: FenceController;
   readonly services: ServiceController;
-  /** Sends an order to a member about a service there; see ClusterRpc.order. */
+  /** Sends a service command to a member; see ClusterRpc.order. */
   readonly perform: CoordinatorDeps['perform'];
-  /** Stores a member's fact about itself (ledger/publisher.ts); false when no such fact has that key. */
+  /** Stores a fact that a member publishes about itself (ledger/publisher.ts). Returns false for an unknown key. */
   published(node: NodeId, key: string, text: string): boolean;
   readonly directives: Directives;
   readonly drain: Drain;
   readonly rebooting: RebootCoordinator;
-  /** Lets a node in that a fence loop keeps out, as an operator ordered. Resolves with whether that is in force. */
-  letIn(node: NodeId, word: LetIn): Promise<boolean>;
-  /** The result of a directive that this view has stored, as the operator gets it: see partition-warning.ts. */
+  /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
+  letIn(node: NodeId, directive: LetIn): Promise<boolean>;
+  /** Prepares the result of a stored directive for the operator; see partition-warning.ts. */
   told(result: CommandResult): CommandResult;
-  /** Why this view decides nothing now about lost nodes and what they may have; undefined when it may. */
+  /** Why this view cannot currently decide about lost nodes and their services; undefined if it can. */
   decisionsBlocked(): string | undefined;
   startsBlocked(): string | undefined;
-  /** Records that a leaving member has left: it owns nothing any more. Resolves with whether that is in force. */
+  /** Records that a leaving member has left and owns nothing. Resolves with whether that was committed. */
   recordLeft(node: NodeId): Promise<boolean>;
-  /** Ends this view's work. Resolves when no fence agent of it runs any more. */
+  /** Stops this view's work. Resolves when all of its fence agents have exited. */
   stop(): Promise<void>;
 }
 
@@ -113,20 +113,20 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const { self, view, config, ledger, clock } = deps;
   const members = new Set(view.members.map((member) => member.id));
   const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
-  /** Members whose leave is being recorded: it stands even if they change their mind, so nothing is placed there. */
+  /** Members whose departure is being recorded. It is final even if they cancel it, so nothing is placed on them. */
   const gone = new Set<NodeId>();
-  /** Time since when this node has wanted exactly the members of this view (monotonic ms). */
+  /** Since when this node has wanted exactly the members of this view (monotonic ms). */
   const wantedSince = deps.membership.membersSince;
   let stopped = false;
-  let again = lookWhenSilent();
+  let again = evaluateAfterMissedHeartbeats();
 
   /** Whether this view may fence and start services, as it was formed and as it is now. */
   const verdict = (): QuorumVerdict => deps.quorum.verdict(view);
-  /** ms since that node was last heard on any link; Infinity when never. */
+  /** Time in ms since the node's last heartbeat on any link; Infinity if there was none. */
   const silentFor = (node: NodeId): Millis => deps.membership.peer(node)?.silentFor ?? Infinity;
 
-  /** A node that sent until it was off holds up what starts later (`falseFence`), until it has missed heartbeats. */
-  function lookWhenSilent(): Cancel {
+  /** A node that sent heartbeats until it was off blocks starts (`falseFence`) until it has missed some. */
+  function evaluateAfterMissedHeartbeats(): Cancel {
     return clock.after(MISSED_KEEPALIVES * config().heartbeat.keepalive + 1, () => services.evaluate());
   }
 
@@ -138,20 +138,20 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   function startsBlocked(inPlace = false): string | undefined {
     const doubt = decisionsBlocked();
     if (doubt !== undefined) return doubt;
-    // A service that was stopped on its node and restarts there can't run on an absent node.
+    // A service that was stopped and is restarting on the same node cannot be running on an absent node.
     const absent = inPlace ? undefined : absentNodes();
     return absent ?? directives.startsBlocked(inPlace) ?? deps.configuration.startsBlocked();
   }
 
   function absentNodes(): string | undefined {
     const held = deps.held();
-    if (held.length > 0) return `${held.map(nodeName).join(', ')}: the daemon restarts, and is waited for`;
+    if (held.length > 0) return `waiting for the daemon on ${held.map(nodeName).join(', ')} to restart`;
     const lost = fences.lost();
     if (lost.length === 0) return undefined;
     return `${lost.map(nodeName).join(', ')} ${lost.length === 1 ? 'is' : 'are'} lost and not fenced yet`;
   }
 
-  /** Why nothing moves now: a member may be dead already, and a service that is stopped now may find no node. */
+  /** Why moves are blocked: a member may already be dead, so a service that is stopped now may have nowhere to start. */
   function missed(): string | undefined {
     const longest = MISSED_KEEPALIVES * config().heartbeat.keepalive;
     const silent = [...members].find((id) => id !== self && silentFor(id) > longest);
@@ -185,7 +185,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       services.ownerGone(node, why);
       services.evaluate();
       again();
-      again = lookWhenSilent();
+      again = evaluateAfterMissedHeartbeats();
     },
     powerOnAfter: () => headStartOf(config().services.map(({ id }) => services.entry(id))),
     changed: deps.changed,
@@ -231,7 +231,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     leaving: () => new Set([...deps.leaving(), ...gone]),
     toLeave: deps.toLeave,
     standby: directives.standbyText,
-    // Of a node that is away only its absence counts.
+    // For an absent node, the absence is the only relevant reason.
     behind: (node) =>
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),
     almostReady: (node) => health.unfencesNow(node) || readiness.isAwaited(node),
@@ -255,7 +255,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     startsBlocked: movesBlocked,
   });
   const { leaving } = deps;
-  /** Whether the witness answers, and would give its vote to those who stay when nodes leave. */
+  /** Whether the witness is reachable and would vote for the remaining nodes when others leave. */
   const witnessed = (): boolean => deps.quorum.witness()?.reachable === true;
   const rebooting = createRebootCoordinator({
     view,
@@ -271,7 +271,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   function changed(): void {
     deps.changed();
-    // Check reboots first: a node that can't be rebooted need not be emptied.
+    // Reboots are checked first, because a node that cannot be rebooted does not need to be drained.
     rebooting.check();
     drain.check();
   }
@@ -282,7 +282,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed();
   }
 
-  /** Thaws services whose events maintenance has held back. */
+  /** Thaws services whose events were deferred by maintenance. */
   function doOverdue(): void {
     if (directives.maintenance() !== undefined) return;
     for (const { id } of config().services) {
@@ -299,7 +299,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       : { delay: postFailDelay, why: 'post_fail_delay' };
   }
 
-  /** Fence race: only between two nodes that have nobody else to ask. */
+  /** A fence race applies only to a two-node cluster without a third vote. */
   function raceOfTwo(): RaceController | undefined {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;
     if (!votesOf(config()).twoNode || config().nodes.length !== 2 || peer === undefined) return undefined;
@@ -309,11 +309,11 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       config,
       clock,
       knowsLittle: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
-      // Use the ledger without reports: what only this side has learned would make the two sides weigh differently.
+      // The ledger without reports is used so that both sides compute the same fencing priorities.
       ledger: deps.ledgerBeforeReports,
       ledgerBeforeDoubt: deps.ledgerBeforeDoubt,
       times() {
-        // The previous daemon of this node may have heard the peer until then.
+        // This node's previous daemon may have received heartbeats from the peer until then.
         const silent = Math.min(silentFor(peer), deps.resumedSince() ?? Infinity);
         if (silent === Infinity) return undefined;
         const knownFor = clock.now() - wantedSince;
@@ -352,13 +352,13 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   doOverdue();
   if (verdict().quorate) {
     const nodes = config().nodes.map(({ id }) => id);
-    for (const [key, word] of settleReboots(ledger, nodes, view.members, clock.wall()))
-      directives.update(key, word);
+    for (const [key, directive] of settleReboots(ledger, nodes, view.members, clock.wall()))
+      directives.update(key, directive);
   }
   rebooting.check();
   drain.check();
 
-  /** Stores a fact; one that can't be read is ignored. */
+  /** Stores a fact, ignoring one that could not be parsed. */
   function store(key: string, fact: unknown): void {
     if (fact !== undefined) void deps.submit(new Map([[key, fact]]));
   }
@@ -381,7 +381,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     directives,
     drain,
     rebooting,
-    letIn: (node, word) => deps.submit(new Map([[letInKey(node), word]])),
+    letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
     told: (result) =>
       partitionWarning(result, { config: config(), view, quorum: verdict(), lost: fences.lost() }),
     decisionsBlocked,
@@ -394,7 +394,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
         standing: 'left',
         incarnation,
         since: clock.wall(),
-        why: 'left after stopping everything',
+        why: 'left the cluster cleanly',
       };
       return deps.submit(new Map([[nodeKey(node), record]]));
     },

@@ -1,6 +1,6 @@
 /**
- * Warning in the result of an operator's directive. It is stored by the members of this view only: where other nodes
- * may act without them, it holds when both sides have met again, and the operator has to know that. Pure.
+ * Adds a partition warning to the result of a directive. Only the members of this view store the directive, so nodes
+ * that can act without them do not follow it until the partition heals. The operator needs to know that.
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -17,17 +17,17 @@ export interface Side {
   readonly lost: readonly NodeId[];
 }
 
-/** The same result; a success also names the nodes that may act without knowing of the directive. */
+/** Extends a successful result with the nodes that may act without knowing about the directive. */
 export function partitionWarning(result: CommandResult, { config, view, quorum, lost }: Side): CommandResult {
   if (result.code !== 'SUCCESS') return result;
   const away = config.nodes.filter(({ id }) => !view.members.some((member) => member.id === id));
-  // Of two nodes either one may act alone until it is fenced.
+  // In a two-node cluster, either node may act alone until it is fenced.
   const rivals = quorum.quorate
     ? away.filter(({ id }) => votesOf(config).twoNode && lost.includes(id))
     : away;
   if (rivals.length === 0) return result;
   const names = rivals.map(({ name }) => name).join(', ');
-  const why = quorum.quorate ? 'lost and not fenced yet' : `there is no quorum here: ${quorum.reason}`;
-  const message = `${result.message}; it may be otherwise on ${names} until this side meets them again (${why})`;
+  const why = quorum.quorate ? 'lost and not fenced yet' : `no quorum here: ${quorum.reason}`;
+  const message = `${result.message}; this may not apply on ${names} until contact is restored (${why})`;
   return { ...result, message };
 }

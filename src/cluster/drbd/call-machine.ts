@@ -1,16 +1,16 @@
 /**
- * States of a call of DRBD's fence-peer handler: one resource that has lost one peer.
+ * States of a call of DRBD's fence-peer handler. Each call concerns one resource that has lost one peer.
  *
- * | state    | means                                         | leaves it by                                          |
+ * | state    | meaning                                       | transitions                                           |
  * | -------- | --------------------------------------------- | ----------------------------------------------------- |
- * | held     | the handler waits for its answer              | settle -> answered; refuse, impatient -> frozen       |
- * | answered | it was told "fenced" or "connected"           | thawed -> over; still-frozen -> frozen; asked -> held |
- * | frozen   | it was told no, or did not pass the answer on | asked -> held; settle -> resuming; thawed -> over     |
- * | resuming | the peer is off: drbdadm resume-io runs       | done -> answered; failed -> pausing; give-up -> stuck |
+ * | held     | the handler is waiting for its answer         | settle -> answered; refuse, impatient -> frozen       |
+ * | answered | the answer was "fenced" or "connected"        | thawed -> over; still-frozen -> frozen; asked -> held |
+ * | frozen   | it was refused, or DRBD missed the answer     | asked -> held; settle -> resuming; thawed -> over     |
+ * | resuming | the peer is off; drbdadm resume-io is running | done -> answered; failed -> pausing; give-up -> stuck |
  * |          |                                               | asked -> held                                         |
- * | pausing  | it failed, and is tried again soon            | again -> frozen; thawed -> over; asked -> held        |
- * | stuck    | it failed too often: a person has to do it    | asked -> held; thawed -> over                         |
- * | over     | nothing is frozen any more                    |                                                       |
+ * | pausing  | resume-io failed and will be retried soon     | again -> frozen; thawed -> over; asked -> held        |
+ * | stuck    | too many failures; an operator must resume    | asked -> held; thawed -> over                         |
+ * | over     | I/O is no longer suspended                    |                                                       |
  */
 export type DrbdCallState = 'held' | 'answered' | 'frozen' | 'resuming' | 'pausing' | 'stuck' | 'over';
 export type DrbdCallEvent =
@@ -35,7 +35,7 @@ const TABLE: Readonly<Record<DrbdCallState, Readonly<Partial<Record<DrbdCallEven
   over: {},
 };
 
-/** The state after the event; the same one when the event means nothing in it. */
+/** Returns the next state, or the same state if the event does not apply to it. */
 export function nextDrbdState(state: DrbdCallState, event: DrbdCallEvent): DrbdCallState {
   return TABLE[state][event] ?? state;
 }

@@ -1,4 +1,4 @@
-/** Call of DRBD's fence-peer handler, as the controller keeps it: its state, waiting handlers, and status texts. */
+/** The controller's record of a call of DRBD's fence-peer handler: its state, waiting handlers, and status texts. */
 
 import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/commands.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -14,17 +14,17 @@ import type { DrbdNote } from './notes.ts';
 
 export interface DrbdCall {
   readonly note: DrbdNote;
-  /** Whether an earlier daemon left it and no handler has asked this one: if one does, it is the same loss. */
+  /** Whether an earlier daemon left the call and no handler has contacted this one. A later handler joins this call. */
   inherited: boolean;
   state: DrbdCallState;
   /** Since when the resource has been without that peer, wall-clock ms. */
   since: Millis;
-  /** When DRBD asked last, and when it was answered, monotonic ms. */
+  /** When DRBD last asked, and when it was answered, in monotonic ms. */
   askedAt: Millis;
   answeredAt: Millis;
-  /** The peer's last fence when DRBD asked, or as the first view since then knew it that knows the past: what came before is no proof. */
+  /** The peer's last fence at the time of the call, or in the next view with full history. Older fences prove nothing. */
   before: LastFence;
-  /** Whether a view has told that. */
+  /** Whether `before` comes from such a view. */
   beforeIsKnown: boolean;
   proof: string | undefined;
   power: { readonly at: Millis; readonly off: string | undefined } | undefined;
@@ -32,18 +32,18 @@ export interface DrbdCall {
   resumeTries: number;
   resumeProblem: string;
   decision: DrbdDecision | undefined;
-  /** Reason that was told last for its staying frozen. */
+  /** The last reported reason why I/O remains suspended. */
   saidFrozen: string;
-  /** Whether the resource's I/O is frozen, as seen last. */
+  /** Whether the resource's I/O was suspended at the last check. */
   frozen: boolean;
-  /** Handlers that wait, at most one a resource unless DRBD's was killed. */
+  /** Waiting handlers. There is at most one per resource, unless DRBD's handler was killed. */
   readonly handlers: Set<(result: DrbdFencePeerResult) => void>;
   impatient: Cancel;
-  /** Call it when something about the call has changed: it is looked at again. */
+  /** Triggers a reevaluation. Must be called when anything about the call changes. */
   poke: () => void;
 }
 
-/** Notes the fences that came before the call. Without a view, or alone after a loss of its ledger, this node may not know of all. */
+/** Records the fences that preceded the call. Without a view, or alone after losing its ledger, a node may miss some. */
 export function noteFences(
   call: DrbdCall,
   agreement: Parameters<typeof ledgerInForce>[0] & Pick<Agreement, 'activeView' | 'knowsPast'>,
@@ -78,7 +78,7 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
   };
 }
 
-/** Key of a call: the same peer of the same resource is the same call. */
+/** Calls for the same resource and peer share a key. */
 export function drbdCallKey({ resource, names, address, peerId }: DrbdNote): string {
   return [resource, peerId ?? '', ...names, address].join(' ');
 }
@@ -106,12 +106,12 @@ export function hold(
 export function answer(call: DrbdCall, clock: Clock, outcome: DrbdFencePeerResult['outcome']): void {
   call.impatient();
   call.answeredAt = clock.now();
-  const message = call.decision === undefined ? 'nothing is known of it yet' : call.decision.why;
-  for (const tell of call.handlers) tell({ outcome, message });
+  const message = call.decision === undefined ? 'not decided yet' : call.decision.why;
+  for (const respond of call.handlers) respond({ outcome, message });
   call.handlers.clear();
 }
 
-/** Waits of this node on behalf of DRBD: resources that wait for the same are told together. */
+/** This node's DRBD waits. Resources that are waiting for the same thing are reported together. */
 export function drbdWaits(
   calls: Iterable<DrbdCall>,
   self: string,
@@ -120,7 +120,7 @@ export function drbdWaits(
   const waiting = [...calls].filter(
     ({ state, frozen }) => state !== 'over' && (state !== 'answered' || frozen),
   );
-  const causeOf = ({ decision }: DrbdCall): string => decision?.why ?? 'looking at it';
+  const causeOf = ({ decision }: DrbdCall): string => decision?.why ?? 'checking';
   const groups = Map.groupBy(waiting, (call) =>
     [call.frozen, peerOf(call), causeOf(call).replaceAll(call.note.resource, '*')].join('\n'),
   );
@@ -134,7 +134,7 @@ export function drbdWaits(
       resources: group.map(({ note }) => note.resource),
       isFrozen: call.frozen,
       cause: causeOf(call),
-      end: isResuming ? 'drbdadm resume-io succeeds' : call.decision?.ends || 'DRBD goes on',
+      end: isResuming ? 'drbdadm resume-io succeeds' : call.decision?.ends || 'DRBD resumes I/O',
       since: call.since,
     });
   });

@@ -1,4 +1,4 @@
-/** Claims to fence live members: brought to the coordinator, decided there, carried out by a node that may. */
+/** Claims to fence live members. They are sent to the coordinator, decided there, and executed by an authorized node. */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -20,14 +20,14 @@ export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' |
 }
 
 export interface DrbdClaiming {
-  /** Claims the target, and returns the outcome so far. Repeat it while the I/O is frozen. `ready`: see DrbdClaim. */
+  /** Claims the target and returns the outcome so far. Must be repeated while I/O is suspended. See DrbdClaim.ready. */
   claim(target: NodeConfig, ready: boolean): string;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
 }
 
 const REPEAT_MS: Millis = 1_000;
-const LOST = 'DRBD has lost it, and I/O is frozen until it is off';
+const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
 
 interface Sent {
   readonly at: Millis;
@@ -37,7 +37,7 @@ interface Sent {
 }
 
 export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
-  /** Claims of one view: the coordinator of the next one hears all of them again. */
+  /** The claims of one view. They are all resent to the coordinator of the next view. */
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
   const running = new Map<NodeId, Promise<unknown>>();
   const sent = new Map<NodeId, Sent>();
@@ -53,7 +53,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     return claims?.of;
   }
 
-  /** Fences a node once, however many ask for it. The outcome is seen in the ledger. */
+  /** Fences a node once, regardless of the number of claims. The outcome appears in the ledger. */
   function fence(target: NodeConfig): void {
     if (running.has(target.id)) return;
     deps.began(target);
@@ -73,11 +73,11 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const verdict = here.hear(claim);
     switch (verdict.kind) {
       case 'wait':
-        return result('AGAIN', 'the link may come back');
+        return result('AGAIN', 'the link may recover');
       case 'yield':
-        return result('AGAIN', 'the other node has lost it too, and goes first');
+        return result('AGAIN', 'the peer has also lost the connection and has the higher fencing priority');
       case 'fence': {
-        // The coordinator does not fence itself: the asker does, and this node's own claim yields to it.
+        // The coordinator does not fence itself. The claimant does, and this node's own claim yields to it.
         const target = deps.config().nodes.find(({ id }) => id === claim.target);
         if (target !== undefined && target.id !== deps.self) fence(target);
         return result('SUCCESS', 'it is being fenced');
@@ -89,7 +89,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const claim: DrbdClaim = { asker: deps.self, target: target.id, ready };
     const { agreement } = deps.membership();
     const view = agreement.activeView;
-    if (view === undefined) return 'this node is in no view';
+    if (view === undefined) return 'this node has not joined a view';
     if (agreement.isCoordinator) return heard(claim).message;
     const { code, message } = await deps.forward('drbd-claim', claim);
     const isSameView = sameEpoch(deps.membership().agreement.activeView?.epoch, view.epoch);

@@ -1,16 +1,16 @@
 /**
- * Decides, as coordinator, between two live members that have lost each other's DRBD and each want the other off, so
- * that exactly one survives: it hears of both long before either may be fenced. Pure but for what it remembers; kept
+ * The coordinator's arbitration between two live members that have lost their DRBD connection and each want to fence
+ * the other. Exactly one survives, because both claims arrive long before either node may be fenced. The state is kept
  * for one view.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-/** Claim of a member whose I/O is frozen and that has all the data. Repeated while that is so. */
+/** A claim by a member whose I/O is suspended and that has up-to-date data. It is repeated while that holds. */
 export interface DrbdClaim {
   readonly asker: NodeId;
   readonly target: NodeId;
-  /** Whether the link has had its time to come back. */
+  /** Whether the grace period for the link to recover has passed. */
   readonly ready: boolean;
 }
 
@@ -18,35 +18,35 @@ export type DrbdVerdict =
   /** The asker survives: the target is to be fenced. */
   | { readonly kind: 'fence' }
   | { readonly kind: 'wait' }
-  /** The asker is claimed itself, and the other one goes first. */
+  /** There is also a claim against the asker, and the other claimant has priority. */
   | { readonly kind: 'yield' };
 
 export interface DrbdClaims {
   hear(claim: DrbdClaim): DrbdVerdict;
-  /** Takes back the verdict on a node that can't be fenced: its own claims count again. */
+  /** Withdraws the verdict on a node that cannot be fenced, which makes its own claims valid again. */
   spare(target: NodeId): void;
 }
 
-/** How long a claim counts. It is repeated each second, until it is taken back. */
+/** How long a claim is valid. It is repeated every second until it is withdrawn. */
 const FRESH_MS: Millis = 5_000;
 
-/** `weight`: weight of a node in a race; with equal ones the lower id goes first. */
+/** `weight` returns a node's fencing priority. The lower ID wins a tie. */
 export function createDrbdClaims(now: () => Millis, weight: (node: NodeId) => number): DrbdClaims {
-  const heard = new Map<string, Millis>();
+  const receivedAt = new Map<string, Millis>();
   const doomed = new Map<NodeId, NodeId>();
   const key = (asker: NodeId, target: NodeId): string => `${asker}>${target}`;
-  const goesFirst = (one: NodeId, other: NodeId): boolean =>
+  const hasPriority = (one: NodeId, other: NodeId): boolean =>
     weight(one) === weight(other) ? one < other : weight(one) > weight(other);
 
   return {
     hear({ asker, target, ready }) {
-      heard.set(key(asker, target), now());
-      // A node that is about to be fenced has nobody fenced.
+      receivedAt.set(key(asker, target), now());
+      // A node that is about to be fenced must not cause another node to be fenced.
       if (doomed.has(asker)) return { kind: 'yield' };
       if (doomed.get(target) === asker) return { kind: 'fence' };
-      const against = heard.get(key(target, asker)) ?? -Infinity;
+      const against = receivedAt.get(key(target, asker)) ?? -Infinity;
       const isMutual = now() - against <= FRESH_MS && !doomed.has(target);
-      if (isMutual && !goesFirst(asker, target)) return { kind: 'yield' };
+      if (isMutual && !hasPriority(asker, target)) return { kind: 'yield' };
       if (!ready) return { kind: 'wait' };
       doomed.set(target, doomed.get(target) ?? asker);
       return { kind: 'fence' };

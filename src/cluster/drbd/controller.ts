@@ -1,9 +1,10 @@
 /**
- * Answers DRBD when it has lost a peer and has frozen its I/O: has the peer fenced if need be, tells DRBD when it is
- * off, and lets the I/O go on by itself when the handler could not wait so long.
+ * Handles DRBD's fence-peer calls, which DRBD makes when it has lost a peer and suspended its I/O. The controller has
+ * the peer fenced if necessary, reports to DRBD when it is off, and resumes the I/O if the handler timed out first.
  *
- * However many resources ask, a node is fenced once: a lost node has its one fence, and all claims on a live one are
- * one claim. A wrong "it is off" would let two nodes write: what can't be proven stays frozen, visible in status.
+ * A node is fenced once regardless of the number of resources: a lost node has a single fence, and all claims against a
+ * live node are merged. A false report that the peer is off would let two nodes write. Without proof, the I/O therefore
+ * stays suspended, and the status shows why.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
@@ -58,11 +59,11 @@ export interface DrbdControllerDeps
   /** DRBD resources of cluster.xml; see Groundworks.known. */
   readonly known: () => readonly KnownGround[];
   readonly ask: ClusterRpc['ask'];
-  /** File for what has to survive a loss of power; undefined where nothing is stored. */
+  /** File for data that must survive a power loss; undefined if none is stored. */
   readonly inSyncPath: string | undefined;
-  /** Called when something may be wrong with the node: its fence devices are checked while there is time. */
+  /** Called when the node may be failing, so that its fence devices are checked in advance. */
   readonly suspect: (node: NodeId) => void;
-  /** Resolves at the next change of the ledger, or after so long. */
+  /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
   readonly fenceTimes: FenceTimes;
   readonly files: Files;
@@ -70,10 +71,10 @@ export interface DrbdControllerDeps
 }
 
 export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
-  /** Takes up the calls that an earlier daemon, or handlers without a daemon, left. */
+  /** Resumes the calls left by an earlier daemon, or by handlers that found no daemon. */
   start(): Promise<void>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
-  /** Carries out an operator's decision that another member has passed on. */
+  /** Executes an operator's decision that another member has forwarded. */
   decided(command: unknown): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
@@ -82,15 +83,15 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   stop(): void;
 }
 
-/** Pauses between two looks at a call while a handler waits, and later. */
-const HELD_PACE_MS: Millis = 1_000;
-const FROZEN_PACE_MS: Millis = 3_000;
-/** How long DRBD may take to go on when it is told to: after that the answer was lost. */
+/** Intervals between checks of a call while a handler is waiting, and afterward. */
+const HELD_INTERVAL_MS: Millis = 1_000;
+const FROZEN_INTERVAL_MS: Millis = 3_000;
+/** Time limit for DRBD to resume I/O after an answer. After that, the answer is treated as lost. */
 const THAW_MS: Millis = 10_000;
-/** How long a handler that has lost its daemon may take to ask the next one: then that handler tells DRBD. */
+/** Time for a handler whose daemon exited to contact the next one. That handler then reports to DRBD. */
 const ASKED_AGAIN_MS: Millis = 5_000;
-/** How long a handler is held that was called for a promotion: the start tries again. */
-const PROMOTION_PATIENCE_MS: Millis = 8_000;
+/** How long a handler that was called for a promotion is kept waiting. The start is retried afterward. */
+const PROMOTION_HOLD_MS: Millis = 8_000;
 const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
@@ -98,7 +99,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const { clock, config, membership, emit } = deps;
   const calls = new Map<string, DrbdCall>();
   const notes = createDrbdNotes(deps.files, deps.runFolder, deps.log);
-  const sight = createDrbdSight(deps.drbd, clock);
+  const kernelStatus = createDrbdSight(deps.drbd, clock);
   const ending = new AbortController();
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began });
   const known = (): readonly (KnownGround & { readonly name: string })[] =>
@@ -126,7 +127,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     connectedSince,
   };
 
-  /** A connection that was made and lost while this node stood still was seen by nobody here. */
+  /** A connection may have been made and lost unnoticed while this node was stalled. */
   function connectedSince(resource: string): Millis | undefined {
     const seen = known().find(({ name }) => name === resource)?.since;
     const { last } = membership().stallCheck;
@@ -134,11 +135,12 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   }
 
   /**
-   * Names of the nodes that are proven off for the resource; none where data is missing here. They are noted as told first:
-   * DRBD may go on without them though the start fails, and what it is connected to later is another boot of theirs.
+   * Returns the nodes that are confirmed off for the resource, or none if the local data is not up to date. The proofs
+   * are first recorded as reported: DRBD may continue without these nodes even if the start fails, and any later
+   * connection is to a new boot of theirs.
    */
   async function offFor(resource: string): Promise<readonly string[]> {
-    const seen = await sight.of(resource);
+    const seen = await kernelStatus.of(resource);
     if (seen === undefined || 'problem' in seen || !hasAllData(seen)) return [];
     if (membership().stallCheck.since !== undefined || !deps.quorum().quorate) return [];
     const off = config().nodes.flatMap((peer) => {
@@ -151,14 +153,14 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       notes.tell(key, found.id);
       return [peer.name];
     });
-    if (off.length > 0) await noteAll();
+    if (off.length > 0) await saveNotes();
     return off;
   }
 
   function began(target: NodeConfig): void {
     const resources = [...calls.values()].map(({ note }) => note.resource).join(', ');
     const of = resources === '' ? '' : ` (${resources} on ${deps.self.name})`;
-    const message = `fencing ${target.name}, which is alive in the cluster: DRBD has lost it and is frozen${of}`;
+    const message = `fencing ${target.name} although it is a live member: DRBD lost its connection to it and suspended I/O${of}`;
     emit({ name: 'drbd.claimed', node: target.name, message });
   }
 
@@ -171,7 +173,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return 'problem' in peer ? note.names.join(', ') || note.address || 'its peer' : peer.name;
   }
 
-  function tell(call: DrbdCall, name: EventFields['name'], text: string): void {
+  function emitCallEvent(call: DrbdCall, name: EventFields['name'], text: string): void {
     const data = { resource: call.note.resource, why: call.decision?.why ?? '' };
     emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource}: ${text}`, data });
   }
@@ -182,25 +184,28 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return call.state !== before;
   }
 
-  async function attend(key: string, call: DrbdCall): Promise<void> {
+  async function watchCall(key: string, call: DrbdCall): Promise<void> {
     const isDone = (): boolean => ending.signal.aborted || call.state === 'over';
     while (!isDone()) {
-      await look(call).catch((error: unknown) =>
-        deps.log.error({ error: String(error) }, 'a call of DRBD could not be looked at'),
+      await evaluate(call).catch((error: unknown) =>
+        deps.log.error({ error: String(error) }, 'cannot evaluate a DRBD fence-peer call'),
       );
       if (isDone()) break;
       const { promise: poked, resolve } = Promise.withResolvers<void>();
       call.poke = resolve;
-      await Promise.race([poked, deps.nextChange(call.state === 'held' ? HELD_PACE_MS : FROZEN_PACE_MS)]);
+      await Promise.race([
+        poked,
+        deps.nextChange(call.state === 'held' ? HELD_INTERVAL_MS : FROZEN_INTERVAL_MS),
+      ]);
     }
     if (calls.get(key) === call && call.state === 'over') calls.delete(key);
-    void noteAll();
+    void saveNotes();
   }
 
-  async function look(call: DrbdCall): Promise<void> {
-    const drbd = await sight.of(call.note.resource);
+  async function evaluate(call: DrbdCall): Promise<void> {
+    const drbd = await kernelStatus.of(call.note.resource);
     if (ending.signal.aborted) return;
-    // A node that stood still may have been overtaken: nothing it knows counts before its view is confirmed.
+    // The cluster may have moved on while this node was stalled, so its state is invalid until its view is confirmed.
     const doubt = membership().stallCheck.confirmed();
     if (doubt !== undefined) return doubt;
     const isSeen = drbd !== undefined && !('problem' in drbd);
@@ -208,9 +213,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     call.decision = decide(call, drbd);
     if (isSeen && call.state === 'frozen' && call.decision.kind === 'fenced')
       call.decision = decideResume(call.decision, drbd);
-    // Before a promotion the kernel asks four times until it gives up, and nothing interrupts that.
+    // Before a promotion, the kernel calls the handler four times before it gives up, and cannot be interrupted.
     const isUsed = isSeen && drbd.role === 'Primary';
-    if (call.state === 'held' && !isUsed && clock.now() - call.askedAt > PROMOTION_PATIENCE_MS)
+    if (call.state === 'held' && !isUsed && clock.now() - call.askedAt > PROMOTION_HOLD_MS)
       return freeze(call, 'impatient');
     if (call.state !== 'held' && (drbd === undefined || (isSeen && !call.frozen)))
       return void step(call, 'thawed');
@@ -268,7 +273,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         if (call.state !== 'held') return;
         step(call, 'settle');
         answer(call, clock, 'connected');
-        return tell(call, 'drbd.connected', `${decision.why}; nobody was fenced for it`);
+        return emitCallEvent(call, 'drbd.connected', `${decision.why}; no fencing was needed`);
       case 'refuse':
         return freeze(call, 'refuse');
       case 'wait':
@@ -279,17 +284,17 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       case 'announce':
       case 'claim': {
         if (target === undefined) return;
-        const words = claiming.claim(target, decision.kind === 'claim');
-        if (words !== '' && decision.kind === 'claim')
-          call.decision = { ...decision, why: `${decision.why}; ${words}` };
+        const detail = claiming.claim(target, decision.kind === 'claim');
+        if (detail !== '' && decision.kind === 'claim')
+          call.decision = { ...decision, why: `${decision.why}; ${detail}` };
       }
     }
   }
 
-  /** Tells DRBD to go on. The proof is read again in this very turn: between it and the answer nothing may happen. */
+  /** Lets DRBD continue. The proof is reread synchronously, so that nothing can change before the answer is sent. */
   async function fenced(call: DrbdCall, peer: NodeConfig): Promise<void> {
     const proof = drbdProof(factsDeps, { ...call, peer });
-    const words = call.decision?.why ?? '';
+    const detail = call.decision?.why ?? '';
     if (proof !== undefined) {
       call.proof = proof.id;
       notes.tell(proofKey(call.note.resource, peer.id), proof.id);
@@ -297,33 +302,33 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (call.state === 'held') {
       step(call, 'settle');
       answer(call, clock, 'fenced');
-      void noteAll();
-      return tell(call, 'drbd.fenced', `told that it may go on: ${words}`);
+      void saveNotes();
+      return emitCallEvent(call, 'drbd.fenced', `allowed to continue: ${detail}`);
     }
     if (call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
     if (!step(call, 'settle')) return;
     call.resumeTries += 1;
     const problem = (await deps.drbd?.resumeIo(call.note.resource))?.reason;
-    sight.forget();
+    kernelStatus.forget();
     call.answeredAt = clock.now();
     if (problem === undefined) {
       step(call, 'done');
-      return tell(call, 'drbd.resumed', `its I/O goes on: ${words}`);
+      return emitCallEvent(call, 'drbd.resumed', `I/O resumed: ${detail}`);
     }
     call.resumeProblem = problem;
     step(call, call.resumeTries < RESUME_TRIES ? 'failed' : 'give-up');
-    tell(call, 'drbd.resume-failed', `${words}, but its I/O could not be let go on: ${problem}`);
+    emitCallEvent(call, 'drbd.resume-failed', `${detail}, but resuming I/O failed: ${problem}`);
   }
 
   function freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void {
     if (call.state !== 'held') return;
     step(call, event);
     answer(call, clock, 'frozen');
-    void noteAll();
-    const why = call.decision?.why ?? 'nothing is known of it yet';
+    void saveNotes();
+    const why = call.decision?.why ?? 'not decided yet';
     if (call.saidFrozen === why) return;
     call.saidFrozen = why;
-    tell(call, 'drbd.frozen', `stays as it is: ${why}`);
+    emitCallEvent(call, 'drbd.frozen', `not allowed to continue: ${why}`);
   }
 
   async function readPower(call: DrbdCall, peer: NodeConfig): Promise<void> {
@@ -336,7 +341,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     call.poke();
   }
 
-  async function noteAll(): Promise<void> {
+  async function saveNotes(): Promise<void> {
     if (deps.drbd === undefined) return;
     await notes.write([...calls.values()].filter(({ state }) => state !== 'over').map(({ note }) => note));
   }
@@ -353,11 +358,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   function begin(call: DrbdCall): void {
     const peer = peerOf(call.note);
     if ('problem' in peer) return;
-    // A new loss: findings about the one before say nothing of it.
+    // This is a new loss, so the findings about the previous one do not apply.
     call.proof = undefined;
     call.power = undefined;
     call.beforeIsKnown = false;
-    // DRBD does not ask again unless it has been connected since.
+    // DRBD asks again only if it has been connected in between.
     notes.forgetHere(proofKey(call.note.resource, peer.id));
     noteFences(call, membership().agreement, peer.id);
     deps.suspect(peer.id);
@@ -368,32 +373,32 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       if (deps.drbd === undefined) return;
       await inSync.start();
       for (const note of await notes.read()) {
-        // A handler may have asked this daemon already.
+        // A handler may already have contacted this daemon.
         if (calls.has(drbdCallKey(note))) continue;
         const call = take(note, 'frozen');
         begin(call);
         call.inherited = true;
-        void attend(drbdCallKey(note), call);
+        void watchCall(drbdCallKey(note), call);
       }
-      void noteAll();
+      void saveNotes();
     },
     fencePeer({ patience, ...note }) {
       const isNew = calls.get(drbdCallKey(note)) === undefined;
       const call = take(note, 'held');
       if (!call.inherited && (call.state !== 'held' || isNew)) begin(call);
       call.inherited = false;
-      sight.forget();
+      kernelStatus.forget();
       const result = hold(call, { patience }, clock, () => freeze(call, 'impatient'));
       if (isNew) {
-        tell(call, 'drbd.lost', `has lost ${nameOf(call)} and asks to have it fenced`);
-        void attend(drbdCallKey(note), call);
+        emitCallEvent(call, 'drbd.lost', `lost its connection to ${nameOf(call)} and requested fencing`);
+        void watchCall(drbdCallKey(note), call);
       }
-      void noteAll();
+      void saveNotes();
       call.poke();
       return result;
     },
     synced({ resource, handler }) {
-      const message = `DRBD ${resource}: ${handler === 'unfence-peer' ? 'its peer has all data again' : 'all data is here again'}`;
+      const message = `DRBD ${resource}: ${handler === 'unfence-peer' ? 'the peer is up to date again' : 'the local copy is up to date again'}`;
       emit({ name: 'drbd.synced', node: deps.self.name, message, data: { resource, handler } });
       for (const call of calls.values()) if (call.note.resource === resource) call.poke();
     },
@@ -411,7 +416,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       ...[...calls.values()].flatMap((call) => warningsOfCall(call, deps.self.name)),
       ...copies.warnings(),
     ],
-    // Handlers get no answer: they ask the next daemon.
+    // Waiting handlers get no answer. They retry with the next daemon.
     stop() {
       ending.abort();
       inSync.stop();

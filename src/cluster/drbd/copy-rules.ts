@@ -1,6 +1,6 @@
 /**
  * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as UpToDate
- * and is promoted without the fence-peer handler, even if an operator has since chosen the other copy. Pure.
+ * and is promoted without the fence-peer handler, even if an operator has since chosen the other copy.
  */
 
 import type { ReplicaState } from '#src/agents/agent.ts';
@@ -66,10 +66,10 @@ export function whyStale(copies: Copies): string | undefined {
     const cause = isChosen(divergenceOf(copies, rival))
       ? `an operator chose the copy on ${rival.node}`
       : `${rival.node} has used its copy alone`;
-    return `the copy of DRBD ${resource} here needs a resync, because ${cause}; if ${rival.node} does not come back: ${remedy}`;
+    return `the local copy of DRBD ${resource} needs a resync because ${cause}; if ${rival.node} does not come back, run: ${remedy}`;
   }
   if (isVerified(copies)) return undefined;
-  return `the copy of DRBD ${resource} here may be old, because its peer has not been seen since this node booted; if the peer does not come back: ${remedy}`;
+  return `the local copy of DRBD ${resource} may be outdated because its peer has not been seen since this node booted; if the peer does not come back, run: ${remedy}`;
 }
 
 /** Describes a split brain between two members, and how to resolve it; undefined if there is none. */

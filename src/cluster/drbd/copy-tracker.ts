@@ -21,7 +21,7 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   readonly known: () => readonly (KnownGround & { readonly name: string })[];
   readonly unready: Groundworks['unready'];
   readonly tell: Tell;
-  /** Resolves at the next change of the ledger, or after so long. */
+  /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export interface CopyTracker {
   follow(): void;
   /** Why no service may start on this node's copy; undefined if one may. */
   whyStale(resource: string): string | undefined;
-  /** The agents' reasons against each service on this node, with those reasons added. */
+  /** The agents' reasons why each service cannot run on this node, extended with the reasons from `whyStale`. */
   unready(): ReadonlyMap<string, Unready>;
   /** Records an operator's decision for this node's copy. Resolves with true once all members have stored it. */
   choose(resource: string, who: string): Promise<boolean>;

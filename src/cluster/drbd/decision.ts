@@ -1,44 +1,44 @@
 /**
- * Decides what DRBD is told when it has lost a peer and asks to have it fenced. Pure; asked again after each change.
+ * Decides how to answer DRBD when it has lost a peer and requests fencing. Reevaluated after each change.
  *
- * "The peer is off" alone is not enough: DRBD may go on only where all the data is. Nothing here ever assumes that a
- * silent peer is dead (DRBD's exit code 5), whatever the time.
+ * It is not enough that the peer is off: DRBD may continue only on a node whose data is up to date. An unresponsive
+ * peer is never assumed to be dead (DRBD's exit code 5), no matter how much time has passed.
  */
 import type { DrbdResource } from '#src/host/ports.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
 
 export interface DrbdFacts {
   readonly resource: string;
-  /** State of the resource in the kernel, or why it can't be told; undefined when there is no such resource. */
+  /** The resource's kernel state, or why it is unavailable; undefined if the resource does not exist. */
   readonly drbd: DrbdResource | { readonly problem: string } | undefined;
-  /** An operator has decided that this copy counts, though its peer may have gone on since (use-data.ts). */
+  /** An operator has chosen this copy, although the peer may have newer data (use-data.ts). */
   readonly chosen: boolean;
-  /** Whether the connection to the peer stands. */
+  /** Whether the connection to the peer is established. */
   readonly connected: boolean;
-  /** Quorum of this node's active view; undefined while there is none, or while this node doubts itself. */
+  /** Quorum of this node's active view; undefined if there is none, or if it is unconfirmed after a stall. */
   readonly quorum: { readonly quorate: boolean; readonly reason: string } | undefined;
   readonly peer: {
     readonly name: string;
     readonly standing: NodeRecord['standing'];
-    /** Whether the peer's daemon is heard. */
+    /** Whether heartbeats from the peer's daemon are being received. */
     readonly heard: boolean;
     /** Proof that the boot to which DRBD was connected is off; undefined while there is none. */
     readonly proof: string | undefined;
-    /** The peer's power, as read since DRBD asked; undefined before the first reading. */
+    /** The peer's power state, as read since DRBD asked; undefined before the first reading. */
     readonly power: { readonly off: string | undefined } | undefined;
   };
-  /** Whether the link has had its time to come back. */
+  /** Whether the grace period for the link to recover has passed. */
   readonly graceOver: boolean;
 }
 
 export type DrbdDecision = {
   /**
-   * `fenced`, `connected`: DRBD is told so. `refuse`: DRBD is told at once that it can't go on. `wait`: for the event
-   * in `ends`. `look`: the same, and the peer's power is to be read. `announce`: the same, and the peer will be claimed
-   * if that lasts. `claim`: the same, and the peer is to be fenced.
+   * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other kinds
+   * wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives notice
+   * of a claim against the peer, and `claim` requests that the peer be fenced.
    */
   readonly kind: 'fenced' | 'connected' | 'refuse' | 'wait' | 'look' | 'announce' | 'claim';
-  /** Reason, as the end of a sentence. */
+  /** The reason, phrased as the end of a sentence. */
   readonly why: string;
   /** Event that ends the wait. */
   readonly ends: string;
@@ -46,82 +46,92 @@ export type DrbdDecision = {
 
 export function decideDrbd(facts: DrbdFacts): DrbdDecision {
   const { resource, drbd, peer, quorum } = facts;
-  if (drbd === undefined) return told('refuse', `there is no DRBD resource ${resource} here`, 'it is set up');
-  if ('problem' in drbd) return told('wait', `its state is unknown: ${drbd.problem}`, 'DRBD answers');
-  const back = `${resource} is connected to ${peer.name} again`;
-  if (facts.connected) return told('connected', back, '');
-  if (!hasAllData(drbd) && !(facts.chosen && mayCount(drbd))) {
+  if (drbd === undefined)
+    return decision('refuse', `DRBD resource ${resource} does not exist on this node`, 'it is set up');
+  if ('problem' in drbd) return decision('wait', `its state is unknown: ${drbd.problem}`, 'DRBD responds');
+  const reconnected = `${resource} is connected to ${peer.name} again`;
+  if (facts.connected) return decision('connected', reconnected, '');
+  if (!hasAllData(drbd) && !(facts.chosen && isConsistent(drbd))) {
     const disks = drbd.disks.length === 0 ? 'no disk' : `a disk that is ${drbd.disks.join(', ')}`;
-    return told('refuse', `this node has ${disks} and needs the data of ${peer.name}`, back);
+    return decision('refuse', `this node has ${disks} and needs the data of ${peer.name}`, reconnected);
   }
-  if (quorum === undefined) return told('wait', 'this node is in no view', 'it is in one');
+  if (quorum === undefined)
+    return decision('wait', 'this node has not joined a view', 'this node joins a view');
   if (!quorum.quorate)
-    return told('wait', `there is no quorum (${quorum.reason})`, `there is quorum, or ${back}`);
-  if (peer.proof !== undefined) return told('fenced', `${peer.name} is ${peer.proof}`, '');
+    return decision('wait', `there is no quorum (${quorum.reason})`, `there is quorum, or ${reconnected}`);
+  if (peer.proof !== undefined) return decision('fenced', `${peer.name} is ${peer.proof}`, '');
   switch (peer.standing) {
     case 'lost':
     case 'held':
-      return told('wait', `${peer.name} is not fenced yet`, `${peer.name} is fenced, or ${back}`);
+      return decision('wait', `${peer.name} is not fenced yet`, `${peer.name} is fenced, or ${reconnected}`);
     case 'member':
-      return aboutMember(facts, drbd, back);
+      return aboutMember(facts, drbd, reconnected);
     case 'left':
     case 'never':
     case 'fenced':
-      return aboutOutsider(facts, back);
+      return aboutOutsider(facts, reconnected);
   }
 }
 
-/** Whether every volume is up to date: a node that is promoted or goes on with less gives data up. */
+/** Whether every volume is up to date. Promoting or continuing with anything less loses data. */
 export function hasAllData({ disks }: DrbdResource): boolean {
   return disks.length > 0 && disks.every((disk) => disk === 'UpToDate');
 }
 
-/** Whether every volume is in a state that it once was in, if maybe not the last one. */
-function mayCount({ disks }: DrbdResource): boolean {
+/** Whether every volume holds a consistent state, although possibly not the latest one. */
+function isConsistent({ disks }: DrbdResource): boolean {
   return disks.length > 0 && disks.every((disk) => disk === 'UpToDate' || disk === 'Consistent');
 }
 
-/** Whether the resource is in use here, and its I/O waits until the peer is off. */
+/** Whether the resource is in use here and its I/O is suspended until the peer is off. */
 export function isFrozen({ role, suspended }: DrbdResource): boolean {
   return role === 'Primary' && suspended.includes('fencing');
 }
 
-/** Decision on a live member: it is fenced only for frozen I/O, not because the resource is to be promoted. */
+/** Decides about a live member. It is fenced only for suspended I/O, never for a promotion. */
 function aboutMember(
   { peer, resource, graceOver }: DrbdFacts,
   drbd: DrbdResource,
-  back: string,
+  reconnected: string,
 ): DrbdDecision {
-  const ends = `${back}, or ${peer.name} is fenced`;
-  if (!peer.heard) return told('wait', `${peer.name} is silent, and is fenced after deadtime`, ends);
-  const alive = `${peer.name} is alive in the cluster`;
-  // Before a promotion the kernel asks four times until it gives up, and a start waits for that.
-  if (drbd.role !== 'Primary') return told('refuse', `${alive}, and ${resource} is not in use here`, ends);
-  if (!isFrozen(drbd)) return told('wait', `${alive}, and ${resource} is not frozen for it`, ends);
+  const ends = `${reconnected}, or ${peer.name} is fenced`;
+  if (!peer.heard)
+    return decision('wait', `${peer.name} sends no heartbeats and will be fenced after deadtime`, ends);
+  const alive = `${peer.name} is a live member`;
+  // Before a promotion, the kernel calls the handler four times before it gives up, and the start waits for that.
+  if (drbd.role !== 'Primary')
+    return decision('refuse', `${alive}, and ${resource} is not in use here`, ends);
+  if (!isFrozen(drbd))
+    return decision('wait', `${alive}, and I/O on ${resource} is not suspended for fencing`, ends);
   if (!graceOver)
-    return told('announce', `${alive}: the link may come back`, `${back}, or ${peer.name} is fenced`);
-  return told('claim', `${alive}, but the link does not come back`, ends);
+    return decision(
+      'announce',
+      `${alive}, and the link may recover`,
+      `${reconnected}, or ${peer.name} is fenced`,
+    );
+  return decision('claim', `${alive}, but the link has not recovered`, ends);
 }
 
 /**
- * Decision on a node that is no member, so nobody is about to fence it: it left, or it was fenced and its DRBD has been
- * connected since. What runs there outside of Picket is not known; only its power tells.
+ * Decides about a node that is not a member and so will not be fenced: it has left, or it was fenced and its DRBD has
+ * connected since. What runs there outside Picket is unknown, so only its power state is evidence.
  */
-function aboutOutsider({ peer }: DrbdFacts, back: string): DrbdDecision {
-  const past = peer.standing === 'never' ? 'was never a member' : `is no member (${peer.standing})`;
-  const ends = `${back}, or ${peer.name} is switched off, or becomes a member again`;
-  // A node that is heard is alive, whatever its fence device says.
-  if (peer.heard) return told('wait', `${peer.name} ${past}, but is heard`, ends);
-  if (peer.power === undefined) return told('look', `${peer.name} ${past}: reading its power`, ends);
-  if (peer.power.off !== undefined) return told('fenced', `${peer.name} is off: ${peer.power.off}`, '');
-  const byHand = `; if you have made sure that it is off: picket confirm-down ${peer.name}`;
-  return told(
+function aboutOutsider({ peer }: DrbdFacts, reconnected: string): DrbdDecision {
+  const past = peer.standing === 'never' ? 'was never a member' : `is not a member (${peer.standing})`;
+  const ends = `${reconnected}, or ${peer.name} is powered off or rejoins`;
+  // A node that sends heartbeats is alive, regardless of what its fence device reports.
+  if (peer.heard) return decision('wait', `${peer.name} ${past} but is sending heartbeats`, ends);
+  if (peer.power === undefined)
+    return decision('look', `${peer.name} ${past}; reading its power state`, ends);
+  if (peer.power.off !== undefined) return decision('fenced', `${peer.name} is off: ${peer.power.off}`, '');
+  const manualRemedy = `; if you have verified that it is off, run: picket confirm-down ${peer.name}`;
+  return decision(
     'look',
-    `${peer.name} ${past}, and may have power`,
-    peer.standing === 'left' ? ends + byHand : ends,
+    `${peer.name} ${past} and may be powered on`,
+    peer.standing === 'left' ? ends + manualRemedy : ends,
   );
 }
 
-function told(kind: DrbdDecision['kind'], why: string, ends: string): DrbdDecision {
+function decision(kind: DrbdDecision['kind'], why: string, ends: string): DrbdDecision {
   return { kind, why, ends };
 }

@@ -1,4 +1,4 @@
-/** Gathers the facts for decision.ts when DRBD has lost a peer: from the kernel, the ledger, and the peer's power. */
+/** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -25,7 +25,7 @@ export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'm
   readonly fencedAt: (node: NodeId) => Millis | undefined;
   /** See UseData.isChosen. */
   readonly isChosen: (resource: string) => boolean;
-  /** Id of the proof that was told last for that resource and node. */
+  /** ID of the last proof reported to DRBD for that resource and node. */
   readonly told: (key: string) => string | undefined;
 }
 
@@ -33,11 +33,11 @@ export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'm
 export interface DrbdCallFacts {
   readonly note: DrbdNote;
   readonly peer: NodeConfig;
-  /** When DRBD asked last, monotonic ms. */
+  /** When DRBD last asked, in monotonic ms. */
   readonly askedAt: Millis;
-  /** The last fence of the peer when DRBD asked, and whether it was over. */
+  /** The peer's last fence when DRBD asked, and whether it had completed. */
   readonly before: LastFence;
-  /** Id of the proof that this call has been told. */
+  /** ID of the proof that was reported for this call. */
   readonly proof: string | undefined;
   readonly power: { readonly at: Millis; readonly off: string | undefined } | undefined;
 }
@@ -45,13 +45,13 @@ export interface DrbdCallFacts {
 export type LastFence = { readonly id: string; readonly fenced: boolean } | undefined;
 
 export interface DrbdProof {
-  /** Id of this fence and no other. */
+  /** Uniquely identifies the fence. */
   readonly id: string;
-  /** How the peer was fenced, as the end of a sentence. */
+  /** How the peer was fenced, phrased as the end of a sentence. */
   readonly words: string;
 }
 
-/** How long a reading of the power counts. */
+/** How long a power reading remains valid. */
 export const POWER_FRESH_MS: Millis = 10_000;
 
 export function proofKey(resource: string, peer: NodeId): string {
@@ -63,7 +63,7 @@ export function lastFence(ledger: Ledger, node: NodeId): LastFence {
   return last && { id: last.id, fenced: last.record.state === 'fenced' };
 }
 
-/** `drbd`: seen just now. The rest is read in this very turn. */
+/** `drbd` must have just been read. All other facts are read synchronously. */
 export function drbdFacts(
   deps: DrbdFactsDeps,
   call: DrbdCallFacts,
@@ -93,12 +93,13 @@ export function drbdFacts(
 }
 
 /**
- * A fence proves that what DRBD was connected to is off when it came after DRBD asked. One that came before does, too,
- * as DRBD may notice later than the cluster, but only once for a resource: DRBD does not ask again about a peer that it
- * was told is off, unless it has been connected since. And not when the node was heard after the fence, or the lost
- * connection was made after it: then the node has booted since, and maybe only its daemon does not run.
+ * Returns proof that the boot to which DRBD was connected is off. A fence after DRBD's call is such a proof. So is an
+ * earlier fence, because DRBD may detect the loss later than the cluster, but only once per resource: DRBD asks again
+ * about a peer that was reported off only if it has reconnected. An earlier fence is also invalid if the node sent a
+ * heartbeat after it, or if the lost connection was made after it. The node has then booted again, and it may only be
+ * its daemon that is not running.
  *
- * Time proves it only of a node that guards its disks by its watchdog. Such a node's word that it has left does, too.
+ * A timeout is proof only if the node's watchdog guards its disks. The same applies to its announcement that it left.
  */
 export function drbdProof(
   deps: Omit<DrbdFactsDeps, 'quorum' | 'isChosen'>,
@@ -108,19 +109,19 @@ export function drbdProof(
   const ledger = ledgerInForce(membership.agreement);
   const { standing, incarnation, since, why, byTime } = nodeRecord(ledger, peer.id);
   const isGuarded = deps.isConfigured(note.resource) && guardsDisks(ledger, peer.id);
-  const timeCounts = isGuarded || !deps.isConfigured(note.resource);
+  const acceptsTimeout = isGuarded || !deps.isConfigured(note.resource);
   const isFenced = standing === 'fenced';
   const seen = membership.peer(peer.id);
-  // A node that was shot counts as heard for a deadtime. One whose device lies goes on sending.
+  // A fenced node appears alive for one deadtime. If the device reported off wrongly, the node keeps sending.
   const isSilent = (seen?.silentFor ?? 0) > MISSED_KEEPALIVES * deps.config().heartbeat.keepalive;
   const heard = isSilent ? undefined : heardAs(seen);
   // The incarnation that is recorded as off is alive: the fence device was wrong.
   if (isFenced && heard !== undefined && sameIncarnation(heard, incarnation)) return undefined;
-  // The id is the same, whether the proof comes from the fence's record or from the node's.
+  // The ID is the same whether the proof comes from the fence record or the node record.
   const id = `${incarnation?.boot ?? ''}/${incarnation?.count ?? 0}/${since}`;
   const last = lastFenceOf(ledger, peer.id);
   const isNew = last?.record.state === 'fenced' && !(before?.id === last.id && before.fenced);
-  if (isNew && (timeCounts || last.record.method !== 'self')) {
+  if (isNew && (acceptsTimeout || last.record.method !== 'self')) {
     const words = `fenced with ${last.record.method}: ${last.record.evidence}`;
     return { id: isFenced ? id : `fence ${last.id}`, words };
   }
@@ -129,11 +130,11 @@ export function drbdProof(
     standing === 'left' &&
     seen?.heartbeat?.state === 'left' &&
     sameIncarnation(seen.incarnation, incarnation);
-  const isOff = isFenced && (timeCounts || byTime !== true);
+  const isOff = isFenced && (acceptsTimeout || byTime !== true);
   if (!(isOff || hasLeft) || heard !== undefined) return undefined;
   const at = isOff ? (deps.fencedAt(peer.id) ?? 0) : deps.clock.now() - (seen?.silentFor ?? Infinity);
   if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;
-  const told = deps.told(proofKey(note.resource, peer.id));
-  const words = hasLeft ? 'gone: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
-  return proof === id || told !== id ? { id, words } : undefined;
+  const reportedId = deps.told(proofKey(note.resource, peer.id));
+  const words = hasLeft ? 'offline: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
+  return proof === id || reportedId !== id ? { id, words } : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Remembers when each resource was last seen in step with its peer, also over a loss of power: whoever has to decide
- * which of two copies counts needs to know how old this one may be.
+ * Records when each resource was last seen in sync with its peer, in a file that survives a power loss. An operator who
+ * has to choose between two copies needs to know how old this one may be.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -8,15 +8,15 @@ import type { Cancel, Files, Millis } from '#src/host/ports.ts';
 
 export interface InSyncDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly files: Files;
-  /** File in the state folder; undefined where nothing is stored. */
+  /** File in the state directory; undefined if nothing is stored. */
   readonly path: string | undefined;
-  /** Resources of cluster.xml that are in step with their peers now. */
+  /** The resources in cluster.xml that are currently in sync with their peers. */
   readonly now: () => readonly string[];
 }
 
 export interface InSync {
   start(): Promise<void>;
-  /** Wall-clock ms, a minute too early at most; undefined when it was never seen in step. */
+  /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
   last(resource: string): Millis | undefined;
   stop(): void;
 }
@@ -48,7 +48,7 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
     timer = clock.after(after, () => {
       void note(file)
         .catch((error: unknown) =>
-          log.warn({ file, error: String(error) }, 'the times of DRBD could not be noted'),
+          log.warn({ file, error: String(error) }, 'cannot save the last DRBD sync times'),
         )
         .then(() => keep(file));
     });
@@ -58,7 +58,7 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
     async start() {
       if (path === undefined) return;
       await load(path).catch((error: unknown) =>
-        log.warn({ file: path, error: String(error) }, 'the times of DRBD could not be read'),
+        log.warn({ file: path, error: String(error) }, 'cannot read the last DRBD sync times'),
       );
       keep(path, FIRST_MS);
     },

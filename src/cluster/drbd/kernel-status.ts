@@ -1,22 +1,22 @@
-/** Reads DRBD's state for all calls at once: thirty resources that lose their peer together cost one look a second. */
+/** Caches DRBD's state for all calls, so that thirty resources that lose their peer cost only one query per second. */
 import type { Clock, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 
 export interface DrbdSight {
-  /** State of the resource, at most SEEN_MS old, or why it can't be told. Undefined when the kernel has no such one. */
+  /** The resource's state, at most SEEN_MS old, or why it is unavailable. Undefined if the resource does not exist. */
   of(resource: string): Promise<DrbdResource | { readonly problem: string } | undefined>;
-  /** Drops the last look; call it when something was done to DRBD. */
+  /** Invalidates the cache. Must be called after any change to DRBD. */
   forget(): void;
 }
 
-const SEEN_MS: Millis = 1_000;
+const CACHE_MS: Millis = 1_000;
 
 export function createDrbdSight(drbd: Drbd | undefined, clock: Clock): DrbdSight {
   let last: { readonly at: Millis; readonly answer: ReturnType<Drbd['look']> } | undefined;
   return {
     async of(resource) {
-      if (drbd === undefined) return { problem: 'this daemon knows no DRBD' };
-      // Counted from the question, not from the answer: one that took long says little of now.
-      if (last === undefined || clock.now() - last.at >= SEEN_MS)
+      if (drbd === undefined) return { problem: 'DRBD is not available to this daemon' };
+      // The age is measured from the request, because a slow response may already be stale.
+      if (last === undefined || clock.now() - last.at >= CACHE_MS)
         last = { at: clock.now(), answer: drbd.look() };
       const seen = await last.answer;
       return 'problem' in seen ? seen : seen.find(({ name }) => name === resource);

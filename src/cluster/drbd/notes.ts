@@ -1,6 +1,6 @@
 /**
- * Notes on DRBD's calls that must survive a restart of the daemon: whose I/O is frozen, and which fence has been told
- * to which resource. Stored in the run folder, as all of it is over when the host reboots.
+ * State of DRBD calls that must survive a daemon restart: which resources are suspended, and which fence was reported
+ * for each. It is stored in the run directory, because a reboot makes all of it obsolete.
  */
 
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
@@ -11,31 +11,31 @@ export interface DrbdNote extends DrbdPeerHints {
 }
 
 export interface DrbdNotes {
-  /** Reads the calls whose I/O was frozen, also those that handlers noted without a daemon. Never rejects. */
+  /** Reads the calls with suspended I/O, including those recorded by handlers that found no daemon. Never rejects. */
   read(): Promise<readonly DrbdNote[]>;
-  /** Notes that the proof has been told for `key`. */
+  /** Records that the proof was reported for `key`. */
   tell(key: string, proof: string): void;
   told(key: string): string | undefined;
-  /** The same, but only what this daemon has told: it knows whether the peer has been connected since. */
+  /** Like `told`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
   toldHere(key: string): string | undefined;
-  /** The peer has been connected since. */
+  /** Called when the peer has reconnected since the report. */
   forgetHere(key: string): void;
   /**
-   * Replaces the notes on frozen calls, once those of the last daemon have been read. Never rejects; a note that can't be
-   * written costs no answer.
+   * Replaces the stored calls, but only after those of the previous daemon have been read. Never rejects, because a
+   * write failure must not block an answer.
    */
   write(frozen: readonly DrbdNote[]): Promise<void>;
 }
 
-/** A handler that finds no daemon leaves its call in a file `drbd-call-RESOURCE.json` of the run folder. */
+/** A handler that finds no daemon records its call in `drbd-call-RESOURCE.json` in the run directory. */
 const CALL_FILE = /^drbd-call-.*\.json$/;
 
 const FORMAT = 1;
 
 export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNotes {
   const path = `${folder}/drbd.json`;
-  const told = new Map<string, string>();
-  const toldHere = new Map<string, string>();
+  const reported = new Map<string, string>();
+  const reportedHere = new Map<string, string>();
   let isRead = false;
   let last = '';
   let writing: Promise<void> = Promise.resolve();
@@ -45,7 +45,7 @@ export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNot
       const bytes = await files.read(file);
       return bytes === undefined ? undefined : (JSON.parse(new TextDecoder().decode(bytes)) as unknown);
     } catch (error) {
-      log.warn({ file, error: String(error) }, 'a note of a call by DRBD could not be read');
+      log.warn({ file, error: String(error) }, 'cannot read a stored DRBD fence-peer call');
       return undefined;
     }
   }
@@ -55,12 +55,9 @@ export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNot
       const own = (await load(path)) as Readonly<Record<string, unknown>> | null | undefined;
       const format = own?.['format'] ?? FORMAT;
       if (format !== FORMAT)
-        log.warn(
-          { file: path, format },
-          'the notes about DRBD are of a later version: what is known of them counts',
-        );
+        log.warn({ file: path, format }, 'the DRBD state file has a newer format; ignoring unknown fields');
       for (const [key, proof] of Object.entries(own?.['told'] ?? {}))
-        if (typeof proof === 'string') told.set(key, proof);
+        if (typeof proof === 'string') reported.set(key, proof);
       const names = await files.list(folder).catch(() => []);
       const left: unknown[] = [];
       for (const name of names.filter((one) => CALL_FILE.test(one))) {
@@ -72,21 +69,21 @@ export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNot
       return [...noted, ...left].flatMap(asNote);
     },
     tell(key, proof) {
-      told.set(key, proof);
-      toldHere.set(key, proof);
+      reported.set(key, proof);
+      reportedHere.set(key, proof);
     },
-    told: (key) => told.get(key),
-    toldHere: (key) => toldHere.get(key),
-    forgetHere: (key) => void toldHere.delete(key),
+    told: (key) => reported.get(key),
+    toldHere: (key) => reportedHere.get(key),
+    forgetHere: (key) => void reportedHere.delete(key),
     write(frozen) {
       if (!isRead) return writing;
-      const text = JSON.stringify({ format: FORMAT, frozen, told: Object.fromEntries(told) });
+      const text = JSON.stringify({ format: FORMAT, frozen, told: Object.fromEntries(reported) });
       if (text === last) return writing;
       last = text;
       writing = writing
         .then(() => files.writeDurably(path, new TextEncoder().encode(text), 0o600))
         .catch((error: unknown) =>
-          log.warn({ error: String(error) }, 'the calls of DRBD could not be noted'),
+          log.warn({ error: String(error) }, 'cannot save the DRBD fence-peer calls'),
         );
       return writing;
     },

@@ -7,13 +7,13 @@ import type { NodeRecord } from '#src/membership/types.ts';
 
 export interface OffNowDeps {
   readonly membership: () => Membership;
-  /** Proof that the node's power is off; undefined when it is not, or can't be told. */
+  /** Returns proof that the node is powered off; undefined if it is on or its state is unknown. */
   readonly powerOff: (node: NodeConfig, cancel: AbortSignal) => Promise<string | undefined>;
-  /** Whether a fence device reads that the node has power. */
+  /** Whether a fence device reports that the node is powered on. */
   readonly hasPower: (node: NodeConfig) => Promise<boolean>;
 }
 
-/** The proof as text; undefined if the node may have power. */
+/** Returns the proof as text, or undefined if the node may be powered on. */
 export async function whyOff(
   deps: OffNowDeps,
   node: NodeConfig,
@@ -23,11 +23,11 @@ export async function whyOff(
   if (isHeard()) return undefined;
   const off = await deps.powerOff(node, cancel);
   if (off !== undefined) return isHeard() ? undefined : off;
-  // A record may be older than the node's last boot: it counts only where no device can tell.
+  // A record may predate the node's last boot, so it is used only if no device reports a power state.
   const recorded = (): NodeRecord => nodeRecord(ledgerInForce(deps.membership().agreement), node.id);
   if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
-  // It may have come while its power was read, and even be gone again.
+  // The node may have joined, and even left again, while its power state was being read.
   const { standing, why, byTime } = recorded();
-  // Time does not tell a dead host from one that has left with newer data.
+  // A timeout cannot distinguish a dead host from one that has left with newer data.
   return standing === 'fenced' && byTime !== true && !isHeard() ? why : undefined;
 }

@@ -1,4 +1,4 @@
-/** Finds the node of cluster.xml that DRBD has lost as its peer, and the resource's connection to it. Pure. */
+/** Maps the peer that DRBD has lost to a node in cluster.xml, and to the resource's connection. */
 
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import { canonicalIp } from '#src/config/address.ts';
@@ -8,8 +8,9 @@ import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /**
- * Finds the peer by its names (with or without the domain) and by its address on any link; all that is known must mean
- * the same node. A problem when it is none, several, or this node itself: a guess here would fence the wrong one.
+ * Finds the peer by its names (with or without the domain) and by its address on any link. All hints must identify the
+ * same node. Returns a problem if they match no node, several nodes or this node, because a guess could fence the wrong
+ * node.
  */
 export function findDrbdPeer(
   nodes: readonly NodeConfig[],
@@ -18,14 +19,14 @@ export function findDrbdPeer(
 ): NodeConfig | { readonly problem: string } {
   const others = nodes.filter(({ id }) => id !== self);
   const named = names.flatMap((name) => nodesOfHost(nodes, name));
-  // DRBD writes all digits of an IPv6 address.
+  // DRBD writes IPv6 addresses unabbreviated.
   const canonical = canonicalIp(address.replace(/^\[(.*)\]$/, '$1'));
   const addressed = nodes.filter((node) => node.addresses.some(({ ip }) => ip === canonical));
-  const told = [...names, ...(address === '' ? [] : [address])].join(', ');
-  if (told === '') return { problem: 'DRBD did not say who its peer is' };
+  const hints = [...names, ...(address === '' ? [] : [address])].join(', ');
+  if (hints === '') return { problem: 'DRBD did not identify its peer' };
   const found = new Set(
     addressed.length > 0 && names.length > 1
-      ? // DRBD named all peers, and the address says which of them.
+      ? // DRBD named all peers, and the address selects one of them.
         addressed.filter((node) => named.length === 0 || named.includes(node))
       : [...named, ...addressed],
   );
@@ -33,21 +34,21 @@ export function findDrbdPeer(
   const [only] = found;
   if (only === undefined) {
     return {
-      problem: `DRBD's peer (${told}) is no node of cluster.xml (${list}): name it there as DRBD does`,
+      problem: `DRBD's peer (${hints}) is not a node in cluster.xml (${list}): use the same name there as in DRBD`,
     };
   }
   if (found.size > 1) {
     const which = [...found].map(({ name }) => name).join(' or ');
     return {
-      problem: `DRBD's peer (${told}) could be ${which}: use the same names in DRBD and in cluster.xml`,
+      problem: `DRBD's peer (${hints}) could be ${which}: use the same names in DRBD and in cluster.xml`,
     };
   }
-  return others.includes(only) ? only : { problem: `DRBD's peer (${told}) is this node itself` };
+  return others.includes(only) ? only : { problem: `DRBD's peer (${hints}) is this node itself` };
 }
 
 /**
- * The connection to that peer: by DRBD's own number, by name, or the only one there is. Undefined when there is none,
- * which with DRBD 8.4 means that it has been given up.
+ * Finds the connection to that peer by DRBD's node ID, by name, or because it is the only one. Returns undefined if
+ * there is none, which in DRBD 8.4 means that the connection was dropped.
  */
 export function connectionTo(
   { connections }: DrbdResource,

@@ -1,25 +1,25 @@
 /**
- * Tells DRBD's fence-peer handler in advance which peers are off, while a resource is promoted here: the handler's
- * shell reads a file, as a start of Node.js for each of thirty disks would take longer than the whole failover.
+ * Gives DRBD's fence-peer handler advance notice of the peers that are off while a resource is being promoted here. The
+ * shell handler reads a file, because starting Node.js for each of thirty disks would take longer than the failover.
  */
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 
 export interface ProvenOff {
-  /** Writes down what is proven for the resource now, if anything. Never rejects. */
+  /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
   tell(resource: string): Promise<void>;
-  /** Takes it back. Never rejects. */
+  /** Removes the notice. Never rejects. */
   over(resource: string): Promise<void>;
 }
 
 export interface ProvenOffDeps {
   readonly files: Files;
   readonly runFolder: string;
-  /** Names of the nodes that are proven off for that resource, if all its data is here. They count as told from then on. */
+  /** Nodes confirmed off for the resource, if the local data is up to date. They are then treated as reported. */
   readonly names: (resource: string) => Promise<readonly string[]>;
   readonly log: Log;
 }
 
-/** The handler may find the file of a daemon that was killed: no host boots and is lost again in that time. */
+/** A killed daemon may leave the file behind. No host can boot and be lost again within this time. */
 const VALID_S = 10;
 const UPTIME = '/proc/uptime';
 
@@ -29,12 +29,15 @@ export function createProvenOff({ files, runFolder, names, log }: ProvenOffDeps)
   async function attempt(work: Promise<void>): Promise<void> {
     await work.catch((error: unknown) => {
       if (!(error instanceof HostError)) throw error;
-      log.warn({ error: error.message }, "DRBD's handler could not be told in advance: it asks instead");
+      log.warn(
+        { error: error.message },
+        "cannot notify DRBD's handler in advance; it will query the daemon instead",
+      );
     });
   }
 
   async function write(resource: string): Promise<void> {
-    // A daemon that was killed during a start has left its own, and the peer may have come back since.
+    // A daemon that was killed during a start may have left a file, and the peer may have returned since.
     await files.remove(path(resource));
     const off = await names(resource);
     const uptime = off.length === 0 ? undefined : await files.read(UPTIME);

@@ -10,7 +10,7 @@ export interface StartGuard {
 }
 
 /** A resource that was just added to cluster.xml has yet to be inspected and connected. */
-const PATIENCE_MS: Millis = 15_000;
+const OBJECTION_TIMEOUT_MS: Millis = 15_000;
 const RETRY_MS: Millis = 300;
 
 export function guardDrbd(agents: AgentRegistry, guard: () => StartGuard): AgentRegistry {
@@ -38,7 +38,7 @@ async function lastingObjection(
   { ports: { clock }, cancel, timeout }: Operation,
   objection: () => string | undefined,
 ): Promise<string | undefined> {
-  const end = clock.now() + Math.min(PATIENCE_MS, timeout / 2);
+  const end = clock.now() + Math.min(OBJECTION_TIMEOUT_MS, timeout / 2);
   for (;;) {
     const reason = objection();
     if (reason === undefined || cancel.aborted || clock.now() >= end) return reason;

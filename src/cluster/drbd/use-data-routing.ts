@@ -24,11 +24,11 @@ export async function routeUseData(
   if (node?.id === deps.self.id) return local.decide(command);
   const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === node?.id);
   if (member === undefined) {
-    const why = node === undefined ? 'is no node of cluster.xml' : 'is no member: it can not be asked';
+    const why = node === undefined ? 'is not a node in cluster.xml' : 'is not a member and cannot be reached';
     return { code: 'FAIL', message: `${command.node} ${why}`, owner: null };
   }
   const answer = await deps.ask(member, USE_DATA_QUESTION, command, TIMEOUT_MS);
   return answer instanceof Error
-    ? { code: 'AGAIN', message: `${command.node} could not be asked: ${answer.message}`, owner: null }
+    ? { code: 'AGAIN', message: `cannot reach ${command.node}: ${answer.message}`, owner: null }
     : (answer as CommandResult);
 }

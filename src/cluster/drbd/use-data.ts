@@ -1,7 +1,7 @@
 /**
- * An operator's decision that this node's copy of a resource counts. After a loss of power on both nodes nobody else can
- * know: the one that is back alone has data that was current when it went, and its peer may have gone on. The decision is
- * stored in the ledger before DRBD acts on it, so that the other copy is never used again without a resync.
+ * An operator's decision to use this node's copy of a resource. After both nodes have lost power, only an operator can
+ * decide this: the node that returns alone has data that was current when it failed, but its peer may have continued.
+ * The decision is stored in the ledger before DRBD acts on it, so the other copy is never used again without a resync.
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -20,7 +20,7 @@ export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   readonly drbd: Drbd | undefined;
-  /** Proof that the node is off; undefined when it may have power. */
+  /** Returns proof that the node is off, or undefined if it may be powered on. */
   readonly whyOff: (node: NodeConfig) => Promise<string | undefined>;
   readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
   readonly quorum: () => QuorumVerdict;
@@ -28,9 +28,9 @@ export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
 }
 
 export interface UseData {
-  /** Carries the decision out on this node. With `dryRun` it only says what speaks against it, and what is at stake. */
+  /** Executes the decision on this node. With `dryRun`, only reports the objections and what is at stake. */
   decide(command: DrbdUseDataCommand): Promise<CommandResult>;
-  /** Whether an operator has decided for the copy of that resource, and DRBD is being told so now. */
+  /** Whether an operator has chosen this copy of the resource and the decision is being applied to DRBD. */
   isChosen(resource: string): boolean;
 }
 
@@ -42,7 +42,7 @@ export function createUseData(deps: UseDataDeps): UseData {
   const { self, config, drbd, whyOff, copies, lastInSync, emit, clock } = deps;
   const chosen = new Set<string>();
 
-  /** The resource, or why its copy can't be chosen. */
+  /** Returns the resource, or why its copy cannot be chosen. */
   async function inspect(name: string): Promise<DrbdResource | string> {
     const seen = await drbd?.look();
     if (seen === undefined || 'problem' in seen) return seen?.problem ?? 'this host has no DRBD';
@@ -51,7 +51,7 @@ export function createUseData(deps: UseDataDeps): UseData {
     return objection(found, copies.whyStale(name) !== undefined) ?? found;
   }
 
-  /** The peers, each with what proves that it is off; or why there is no such proof. */
+  /** Returns the proof that each peer is off, or why there is no such proof. */
   async function provePeersOff(name: string): Promise<string | readonly string[]> {
     const proofs: string[] = [];
     const hosts = (await drbd?.hosts(name)) ?? [];
@@ -61,13 +61,13 @@ export function createUseData(deps: UseDataDeps): UseData {
       if ('problem' in peer) return peer.problem;
       const off = await whyOff(peer);
       if (off === undefined)
-        return `${peer.name} may have power, and newer data: bring it back, or switch it off and run picket confirm-down ${peer.name}`;
+        return `${peer.name} may be powered on and have newer data: bring it back, or power it off and run picket confirm-down ${peer.name}`;
       proofs.push(`${peer.name} is off (${off})`);
     }
-    return proofs.length === 0 ? `drbdadm does not tell who else has ${name}` : proofs;
+    return proofs.length === 0 ? `drbdadm does not list any other host for ${name}` : proofs;
   }
 
-  /** udev holds a device open that has just become writable. Where this fails, its service finds it Primary. */
+  /** Retries because udev briefly opens a device that has become writable. On failure, the service finds it Primary. */
   async function release(resource: string): Promise<void> {
     for (let tries = 0; tries < 4; tries += 1) {
       if ((await drbd?.demote(resource)) === undefined) return;
@@ -83,7 +83,7 @@ export function createUseData(deps: UseDataDeps): UseData {
     const proofs = await provePeersOff(name);
     if (typeof proofs === 'string') return proofs;
     if (role === 'Primary') return undefined;
-    // Promoting it is what makes DRBD call the copy up to date. Its service promotes it again.
+    // The promotion makes DRBD mark the copy as up to date. The service promotes it again later.
     const failure = await drbd?.promote(name, PROMOTION_MS);
     // A promotion that timed out may still take effect, so the demotion follows in any case.
     await release(name);
@@ -103,8 +103,8 @@ export function createUseData(deps: UseDataDeps): UseData {
       const since = lastInSync(resource);
       const age =
         since === undefined
-          ? 'never seen in step with it'
-          : `last seen in step with it at ${timeText(since)}`;
+          ? 'never seen in sync with its peer'
+          : `last seen in sync with its peer at ${timeText(since)}`;
       const facts = `${proofs.join(', ')}; the copy of ${resource} on ${self.name} was ${age}`;
       if (dryRun === true) return result('SUCCESS', facts);
       chosen.add(resource);
@@ -112,11 +112,11 @@ export function createUseData(deps: UseDataDeps): UseData {
       if (why !== undefined) copies.withdraw(resource);
       chosen.delete(resource);
       if (why !== undefined) return result('FAIL', why);
-      const message = `${who} decided that the copy of DRBD ${resource} on ${self.name} counts: ${facts}`;
+      const message = `${who} chose the copy of DRBD ${resource} on ${self.name}: ${facts}`;
       emit({ name: 'drbd.data-chosen', node: self.name, message, data: { resource, who } });
       return result(
         'SUCCESS',
-        `the copy of ${resource} on ${self.name} counts from now on; what stands on it starts by itself`,
+        `the copy of ${resource} on ${self.name} is now the current one; services that use it will start automatically`,
       );
     },
   };
@@ -125,9 +125,9 @@ export function createUseData(deps: UseDataDeps): UseData {
 function objection(found: DrbdResource, isStale: boolean): string | undefined {
   const { name, disks, connections } = found;
   if (connections.some(({ state }) => state === 'Connected'))
-    return `${name} is connected to its peer: they have found out themselves whose data is newer`;
-  if (hasAllData(found) && !isStale) return `the copy of ${name} here counts already: it is up to date`;
+    return `${name} is connected to its peer, so DRBD has already determined which data is newer`;
+  if (hasAllData(found) && !isStale) return `the local copy of ${name} is already up to date`;
   const unfit = disks.find((disk) => disk !== 'Consistent' && disk !== 'UpToDate');
   if (disks.length > 0 && unfit === undefined) return undefined;
-  return `the copy of ${name} here is ${unfit ?? 'missing'}, so it is no state that ever was: its peer has to come back`;
+  return `the local copy of ${name} is ${unfit ?? 'missing'} and cannot be used: its peer must come back`;
 }

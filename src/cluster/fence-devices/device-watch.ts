@@ -1,4 +1,4 @@
-/** Checks now and then whether other nodes' fence devices answer, and how fast, to know of a broken one in time. */
+/** Periodically checks whether other nodes' fence devices respond, and how quickly, to detect a broken one early. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
@@ -14,27 +14,27 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Tried } from './tests-by-fence.ts';
 
 export interface DeviceWatch {
-  /** Checks all devices now, then every fence_check_interval. Call it again after a reload. */
+  /** Checks all devices now, and then every fence_check_interval. Must be called again after a reload. */
   start(): void;
   /**
-   * Checks the devices of a node that may have to be fenced soon, unless they just were. `ahead`: this node would do
-   * it, so it logs in to them now, until the node is back.
+   * Checks the devices of a node that may need fencing soon, unless they were just checked. With `ahead`, this node would
+   * do the fencing, so it logs in now and keeps the sessions until the node is back.
    */
   checkNow(node: string, ahead: boolean): void;
   /**
-   * Checks devices of a node that is back: those that failed may have died with it, and while it was being fenced they were
-   * left out.
+   * Rechecks the devices of a node that has returned. Failed devices may have gone down with the node, and checks were
+   * skipped while it was being fenced.
    */
   checkOpen(node: string): void;
-  /** Takes the results of `picket fence --test` from here: they are as good as a check. */
+  /** Records the local results of `picket fence --test`, which are equivalent to a check. */
   tried(node: string, tests: readonly Tried[]): void;
   /** Records that these devices reported the node off during a fence, although it was alive. */
   contradicted(node: NodeConfig, devices: readonly FenceDevice[], evidence: string): void;
-  /** Devices that do not answer; undefined before all have been checked once. */
+  /** The faulty devices; undefined until all have been checked once. */
   faults(): readonly DeviceFault[] | undefined;
-  /** Faults known by now, also before all devices have been checked. */
+  /** The faults found so far, even if not all devices have been checked. */
   knownFaults(): readonly DeviceFault[];
-  /** Whether that device of that node (as device-list.ts calls it) has been checked since this daemon started. */
+  /** Whether the node's device (by its label in device-list.ts) has been checked since this daemon started. */
   looked(node: string, label: string): boolean;
   /** See DevicesRecord. */
   slowMs(): Millis;
@@ -45,41 +45,41 @@ export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly self: NodeId;
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts;
-  /** Whether the node is being fenced: a check would only take a session of its BMC away. */
+  /** Whether the node is being fenced, in which case a check would only use up a BMC session. */
   readonly beingFenced: (node: NodeId) => boolean;
-  /** Name for one run of the node's daemon, as long as it is heard; undefined when it is not. */
+  /** Identifies the current run of the node's daemon while its heartbeats arrive; otherwise undefined. */
   readonly alive: (node: NodeId) => string | undefined;
-  /** Device faults that the daemon before this one told the cluster. */
+  /** Device faults that the previous daemon reported to the cluster. */
   readonly told: () => readonly DeviceFault[];
   readonly changed: () => void;
 }
 
 const FRESH_MS = 10_000;
-/** How long beyond a deadtime sessions are kept for a fence: it may have to wait for its turn. */
+/** How long beyond the deadtime sessions are kept open, to allow for a fence delay. */
 const KEPT_MS = 20_000;
-const AT_ONCE = 8;
+const MAX_CONCURRENT = 8;
 
 interface Due extends ListedDevice {
   readonly node: NodeConfig;
   readonly key: string;
 }
 
-type Look = DeviceCheck & { readonly saysOff?: true };
+type CheckResult = DeviceCheck & { readonly saysOff?: true };
 
-/** Longer than a healthy BMC takes to log in, answer, and end the session. */
+/** Longer than a healthy BMC takes to log in, respond, and close the session. */
 const TURN_MS: Millis = 1_000;
 const LAST_TURN = 15;
-/** How far the rounds of a node stray, as a part of the interval. */
-const STRAY = 0.1;
-/** Primes that turn similar numbers into different ones. */
+/** Maximum jitter of a node's rounds, as a fraction of the interval. */
+const JITTER = 0.1;
+/** Primes that scatter similar numbers. */
 const [BY_NODE, BY_ROUND, OUT_OF] = [7_919, 104_729, 1_009];
 
 export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const { clock } = deps.ports;
   const failing = new Map<string, DeviceFault>();
-  /** When each device's last check began, monotonic ms. */
+  /** When each device's last check started, in monotonic ms. */
   const checked = new Map<string, Millis>();
-  const looked = new Set<string>();
+  const concluded = new Set<string>();
   const kept = new Map<string, KeptSessions>();
   let slowest: Millis = 0;
   let timer: Cancel = () => {};
@@ -99,9 +99,9 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   }
 
   /**
-   * Whether the device reads off again while the node is alive. Off is the proof on which services start elsewhere, and
-   * some agents say it where they understand nothing (fence_virsh without virsh, SNMP 2 without such an outlet). A node
-   * that is heard a deadtime later was on.
+   * Whether the device reports off a second time while the node is alive. Services start elsewhere on the strength of
+   * "off", and some agents report it when they cannot read the device (fence_virsh without virsh, SNMP 2 with an unknown
+   * outlet). A node that still sends heartbeats one deadtime later was on.
    */
   async function readsOffWhileAlive({ device, node }: Due, before: string): Promise<boolean> {
     await pause(clock, deps.config().heartbeat.deadtime);
@@ -110,7 +110,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     return again.ok && again.power === 'off' && deps.alive(node.id) === before;
   }
 
-  async function look(due: Due): Promise<Look> {
+  async function probe(due: Due): Promise<CheckResult> {
     const before = deps.alive(due.node.id);
     const result = await checkDevice(deps.ports, due.device, due.node.name);
     if (!result.ok || result.power !== 'off' || before === undefined) return result;
@@ -119,7 +119,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     return {
       ok: false,
       saysOff: true,
-      reason: `it says that ${name} is off, and ${name} is alive: a wrong outlet or guest, a supply without power, or an agent that does not understand its device`,
+      reason: `it reports that ${name} is off, but ${name} is alive. Possible causes are a wrong outlet or guest, an unpowered supply, or an agent that does not support the device`,
       ms: result.ms,
     };
   }
@@ -127,11 +127,11 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   async function check(due: Due): Promise<void> {
     const { key, device } = due;
     checked.set(key, clock.now());
-    await deps.catalog.metadata(device.agent); // warms the catalogue for the failover
-    conclude(due, await look(due));
+    await deps.catalog.metadata(device.agent); // Warms the catalog for the failover.
+    conclude(due, await probe(due));
   }
 
-  /** The session of the check is the first that is kept. A device that fails is spared further logins. */
+  /** The check's session is the first one kept open. No further logins are attempted on a failing device. */
   async function getReady(due: Due, ahead: boolean): Promise<void> {
     const { key, device } = due;
     const sessions = ahead
@@ -145,16 +145,16 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     if (!failing.has(key)) await sessions?.open();
   }
 
-  function conclude({ key, label, node }: Due, result: Look): void {
-    looked.add(key);
+  function conclude({ key, label, node }: Due, result: CheckResult): void {
+    concluded.add(key);
     const before = failing.get(key);
-    // An off from a doubted device is no answer, whether or not the node is heard: only an on ends the doubt.
+    // "Off" from a distrusted device is ignored, whether or not the node is alive. Only "on" restores trust.
     const isDoubted = before?.saysOff === true || (!result.ok && result.saysOff === true);
     if (result.ok && isDoubted && result.power === 'off') return;
     if (result.ok) {
       slowest = Math.max(slowest, result.ms);
       if (!failing.delete(key)) return;
-      const message = `fence device ${label} of ${node.name} answers again`;
+      const message = `fence device ${label} of ${node.name} is working again`;
       deps.emit({ name: 'fence.device-ok', node: node.name, message });
       deps.changed();
       return;
@@ -163,48 +163,49 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     const since = before?.since ?? clock.wall();
     const saysOff = isDoubted ? { saysOff: true as const } : {};
     failing.set(key, { node: node.name, device: label, since, why: result.reason, ...saysOff });
-    const message = `fence device ${label} of ${node.name} does not work: ${result.reason}`;
+    const message = `fence device ${label} of ${node.name} is not working: ${result.reason}`;
     deps.emit({ name: 'fence.device-failed', node: node.name, message });
     deps.changed();
   }
 
-  /** Checks devices one after the other: a BMC or a power switch allows few sessions, often one. */
-  async function checkInTurn(devices: readonly Due[], mine: number): Promise<void> {
+  /** Checks devices sequentially, because a BMC or power switch allows few sessions, often only one. */
+  async function checkInTurn(devices: readonly Due[], runId: number): Promise<void> {
     for (const due of devices) {
       const wait = turnAt(deps.config().nodes, due.node.id, deps.self);
       if (wait > 0) await pause(clock, wait);
-      if (mine !== run) return;
+      if (runId !== run) return;
       if (!deps.beingFenced(due.node.id)) await check(due);
     }
   }
 
-  /** Keeps the last daemon's doubts: while a node is silent or being fenced, they could not be found out again. */
-  function doubtAsBefore(all: readonly Due[]): void {
+  /** Inherits the previous daemon's distrust, which cannot be reestablished while a node is down or being fenced. */
+  function inheritDoubts(all: readonly Due[]): void {
     for (const { key, label, node } of all) {
-      const isIt = (told: DeviceFault): boolean => told.node === node.name && told.device === label;
-      const told = deps.told().find((fault) => fault.saysOff === true && isIt(fault));
-      if (told !== undefined && !looked.has(key) && !failing.has(key)) failing.set(key, told);
+      const isIt = (previous: DeviceFault): boolean =>
+        previous.node === node.name && previous.device === label;
+      const previous = deps.told().find((fault) => fault.saysOff === true && isIt(fault));
+      if (previous !== undefined && !concluded.has(key) && !failing.has(key)) failing.set(key, previous);
     }
   }
 
-  async function checkAll(mine: number): Promise<void> {
+  async function checkAll(runId: number): Promise<void> {
     const { nodes, fencing } = deps.config();
     const all = nodes.flatMap(devicesOf);
     const keys = new Set(all.map(({ key }) => key));
     for (const key of failing.keys()) if (!keys.has(key)) failing.delete(key);
-    for (const key of looked) if (!keys.has(key)) looked.delete(key);
-    doubtAsBefore(all);
+    for (const key of concluded) if (!keys.has(key)) concluded.delete(key);
+    inheritDoubts(all);
     const queues = [...Map.groupBy(all, ({ device }) => device.name).values()];
     const worker = async (): Promise<void> => {
       for (let next = queues.shift(); next !== undefined; next = queues.shift())
-        await checkInTurn(next, mine);
+        await checkInTurn(next, runId);
     };
-    await Promise.all(Array.from({ length: Math.min(AT_ONCE, queues.length) }, worker));
-    if (mine !== run) return;
+    await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT, queues.length) }, worker));
+    if (runId !== run) return;
     complete = true;
     deps.changed();
     const spread = roundSpread(nodes.length, deps.self, ++round, fencing.checkInterval);
-    timer = clock.after(fencing.checkInterval + spread, () => void checkAll(mine));
+    timer = clock.after(fencing.checkInterval + spread, () => void checkAll(runId));
   }
 
   return {
@@ -217,8 +218,8 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     },
     checkOpen(node) {
       for (const { key } of named(node)) kept.get(key)?.release();
-      // Before the first round is over, that one comes to them.
-      const isLeftOut = (key: string): boolean => complete && !looked.has(key);
+      // The first round checks these devices anyway if it has not finished yet.
+      const isLeftOut = (key: string): boolean => complete && !concluded.has(key);
       for (const due of named(node)) if (failing.has(due.key) || isLeftOut(due.key)) void check(due);
     },
     tried(node, tests) {
@@ -241,10 +242,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     },
     faults: () => (complete ? [...failing.values()] : undefined),
     knownFaults: () => [...failing.values()],
-    looked: (node, label) => looked.has(`${node}/${label}`),
+    looked: (node, label) => concluded.has(`${node}/${label}`),
     slowMs() {
-      const shot = slowest * CALLS_PER_SHOT;
-      return shot > UNSEEN_OFF_MS ? 1_000 * Math.ceil(shot / 1_000) : 0;
+      const fenceMs = slowest * CALLS_PER_SHOT;
+      return fenceMs > UNSEEN_OFF_MS ? 1_000 * Math.ceil(fenceMs / 1_000) : 0;
     },
     stop() {
       run += 1;
@@ -254,10 +255,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   };
 }
 
-// * Times at which a node looks at fence devices, so that two nodes don't log in to the same BMC at the same instant: many
-// allow few sessions. Nothing random is needed: it is enough that the nodes differ.
+// The checks are staggered so that two nodes do not log in to the same BMC at the same moment, because many BMCs allow
+// few sessions. No randomness is needed as long as the nodes' schedules differ.
 
-/** How long `self` waits before it asks the device of `target`; the node whose id follows the target's is first. */
+/** How long `self` waits before it checks the device of `target`. The node with the next ID after it goes first. */
 export function turnAt(nodes: readonly { readonly id: NodeId }[], target: NodeId, self: NodeId): Millis {
   const ids = nodes.map(({ id }) => id).filter((id) => id !== target);
   const inTurn = [...ids.filter((id) => id > target), ...ids.filter((id) => id < target)];
@@ -265,9 +266,9 @@ export function turnAt(nodes: readonly { readonly id: NodeId }[], target: NodeId
   return Math.min(Math.max(turn, 0), LAST_TURN) * TURN_MS;
 }
 
-/** Addition to the interval after that round: two nodes that have come into step come out of it again. */
+/** Jitter added to the interval after that round, so that two nodes whose checks coincide drift apart again. */
 export function roundSpread(nodes: number, self: NodeId, round: number, interval: Millis): Millis {
-  // With two nodes, each asks the other's device alone.
+  // With two nodes, each device is checked by only one of them.
   if (nodes <= 2) return 0;
-  return Math.round(interval * STRAY * (((self * BY_NODE + round * BY_ROUND) % OUT_OF) / OUT_OF));
+  return Math.round(interval * JITTER * (((self * BY_NODE + round * BY_ROUND) % OUT_OF) / OUT_OF));
 }

@@ -1,6 +1,6 @@
 /**
- * Fence devices whose "off" proves nothing by itself: a member has read "off" there while the node was alive. The
- * members' reports are in the ledger, so that every node that fences knows them. Pure.
+ * Fence devices whose "off" is not proof on its own, because a member has read "off" while the node was alive. The
+ * members' reports are in the ledger, so they are available to whichever node does the fencing.
  */
 
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
@@ -9,15 +9,15 @@ import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
-/** Test for the doubted devices of `target`. Reports of a node that is no member may be old: they do not count. */
+/** Returns a predicate for the doubted devices of `target`. Reports from non-members may be stale and are ignored. */
 export function doubtedDevices(
   nodes: readonly NodeConfig[],
   ledger: Ledger,
   target: NodeConfig,
 ): (device: FenceDevice) => boolean {
-  const tellers = nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'member');
+  const reporters = nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'member');
   const labels = new Set(
-    tellers
+    reporters
       .flatMap(({ id }) => deviceFaults(ledger, id))
       .filter(({ node, saysOff }) => node === target.name && saysOff === true)
       .map(({ device }) => device),

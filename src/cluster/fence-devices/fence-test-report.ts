@@ -1,10 +1,10 @@
-/** Result of the test of a node's fencing, path by path, from what the members found. Pure. */
+/** Builds the result of a node's fence test, path by path, from the members' findings. */
 
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { DeviceTest } from '#src/fencing/agents/calls.ts';
 import { belongsTo, type KnownIdentity } from '#src/fencing/drivers/identity.ts';
 
-/** Tests that a node has made, or why it has made none. */
+/** The tests that a node ran, or why it ran none. */
 export interface TestsFrom {
   readonly from: string;
   readonly tests: readonly DeviceTest[] | string;
@@ -12,7 +12,7 @@ export interface TestsFrom {
 
 export interface TestFindings {
   readonly node: string;
-  /** Whether the node is a member: then its power is on. */
+  /** Whether the node is a member, which implies that it is powered on. */
   readonly up: boolean;
   readonly from: readonly TestsFrom[];
   readonly known: readonly KnownIdentity[];
@@ -21,7 +21,7 @@ export interface TestFindings {
 /** SUCCESS only if every device works from every node. */
 export function fenceTestResult({ node, up, from, known }: TestFindings): FenceTestResult {
   const paths = from.flatMap((one): readonly FencePath[] => {
-    if (typeof one.tests === 'string') return [notTried(one.from, one.tests)];
+    if (typeof one.tests === 'string') return [notTested(one.from, one.tests)];
     return one.tests.map((test) => pathOf(test, one.from, { node, up, known }));
   });
   const bad = paths.filter(({ ok }) => !ok).length;
@@ -30,13 +30,13 @@ export function fenceTestResult({ node, up, from, known }: TestFindings): FenceT
   const message =
     bad === 0
       ? `${node} can be fenced: every device works from every node`
-      : `${bad} of ${paths.length} ways to fence ${node} ${bad === 1 ? 'does' : 'do'} not work`;
+      : `${bad} of ${paths.length} paths to fence ${node} failed the test`;
   return { code: bad === 0 ? 'SUCCESS' : 'FAIL', message, owner: null, paths };
 }
 
-function notTried(from: string, why: string): FencePath {
+function notTested(from: string, why: string): FencePath {
   const unseen = { right: 'unseen', belongs: 'unseen', ms: null } as const;
-  return { device: '', method: '', from, ok: false, result: `not tried: ${why}`, ...unseen };
+  return { device: '', method: '', from, ok: false, result: `not tested: ${why}`, ...unseen };
 }
 
 function pathOf(
@@ -47,29 +47,29 @@ function pathOf(
   const about = { device, method, from, ms };
   if (!ok) return { ...about, ok: false, result: why, right: 'unseen', belongs: 'unseen' };
   if (up && power === 'off') {
-    const result = `reads off, but ${node} is up: it is not the power of ${node}`;
+    const result = `reports off, but ${node} is up: this device does not control the power of ${node}`;
     return { ...about, ok: false, result, right, belongs: 'no' };
   }
   const belonging = belongsTo(node, identity, known);
   const { kind, words } = belonging;
-  const parts = [power === undefined ? 'answers' : `reads ${power}`, rightWords(right, privilege)];
+  const parts = [power === undefined ? 'responds' : `reports ${power}`, describePrivilege(right, privilege)];
   parts.push(
     kind === 'yes'
-      ? `is the device of ${node} (${words})`
+      ? `belongs to ${node} (${words})`
       : kind === 'no'
-        ? `is NOT the device of ${node}: ${words}`
-        : `whether it is the device of ${node} can't be seen (${words})`,
+        ? `does NOT belong to ${node}: ${words}`
+        : `cannot verify that it belongs to ${node} (${words})`,
   );
   return { ...about, ok: right !== 'no' && kind !== 'no', result: parts.join('; '), right, belongs: kind };
 }
 
-function rightWords(right: FencePath['right'], privilege: string | undefined): string {
+function describePrivilege(right: FencePath['right'], privilege: string | undefined): string {
   switch (right) {
     case 'yes':
-      return `may switch power (${privilege})`;
+      return `power control allowed (${privilege})`;
     case 'no':
-      return `may NOT switch power: the user has the privilege ${privilege}, and OPERATOR is needed`;
+      return `power control NOT allowed: the user has ${privilege} privilege, but OPERATOR is required`;
     case 'unseen':
-      return "whether it may switch power can't be seen";
+      return 'cannot verify that power control is allowed';
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `picket fence --test`: the coordinator has every member try out the devices of a node, and tell its own identity.
- * Devices are tried from one member after the other, as many BMCs allow few sessions. Nothing is switched.
+ * `picket fence --test`: the coordinator asks every member to test a node's devices and to report its own identity.
+ * Members test one after another, because many BMCs allow few sessions. No power state is changed.
  */
 
 import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.ts';
@@ -27,9 +27,9 @@ export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' 
   readonly rpc: () => Pick<ClusterRpc, 'forward' | 'ask'>;
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts & { readonly files: Pick<Files, 'read' | 'stat'> };
-  /** Folder with the firmware's data; see own-identity.ts. */
+  /** Directory with the firmware data; see own-identity.ts. */
   readonly dmiFolder: string | undefined;
-  /** Takes what this node has found out about the devices of another one. */
+  /** Receives this node's results for another node's devices. */
   readonly tried: (node: string, tests: readonly DeviceTest[]) => void;
 }
 
@@ -40,15 +40,15 @@ export interface FenceTests {
   waits(): readonly Condition[];
 }
 
-/** Time beyond the timeouts of the devices: a BMC is asked about itself for 50 s at most. */
-const ASIDE_MS: Millis = 60_000;
+/** Margin on top of the device timeouts. Querying a BMC's identity takes at most 50 s. */
+const MARGIN_MS: Millis = 60_000;
 
 export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   const { clock } = deps.ports;
   const running = new Set<Condition>();
 
   function longest(node: NodeConfig): Millis {
-    return fenceDevices(node).reduce((sum, { device }) => sum + 2 * device.timeout + ASIDE_MS, 0);
+    return fenceDevices(node).reduce((sum, { device }) => sum + 2 * device.timeout + MARGIN_MS, 0);
   }
 
   async function testFromHere(node: NodeConfig): Promise<readonly DeviceTest[]> {
@@ -67,9 +67,11 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   ): Promise<T | string> {
     if (member.id === deps.self) return (await answer(question, argument)) as T;
     const reply = await deps.rpc().ask(member, question, argument, timeout);
-    if (reply instanceof Error) return `${deps.nodeName(member.id)} did not answer: ${reply.message}`;
+    if (reply instanceof Error) return `${deps.nodeName(member.id)} did not respond: ${reply.message}`;
     const isRefusal = typeof (reply as { readonly code?: string }).code === 'string';
-    return isRefusal ? `${deps.nodeName(member.id)} runs a version of Picket that can't` : (reply as T);
+    return isRefusal
+      ? `${deps.nodeName(member.id)} runs a version of Picket that does not support this test`
+      : (reply as T);
   }
 
   async function answer(question: FenceQuestion, argument: unknown): Promise<object> {
@@ -89,7 +91,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     members: readonly Member[],
   ): Promise<TestsFrom> {
     const member = members.find(({ id }) => id === from.id);
-    if (member === undefined) return { from: from.name, tests: `${from.name} is no member now` };
+    if (member === undefined) return { from: from.name, tests: `${from.name} is offline` };
     const question = 'fence-test-from-here';
     type Answer = { readonly tests: readonly DeviceTest[] };
     const reply = await ask<Answer>(member, question, { node: node.name }, longest(node));
@@ -99,7 +101,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   async function identities(members: readonly Member[]): Promise<readonly KnownIdentity[]> {
     const known = await Promise.all(
       members.map(async (member): Promise<readonly KnownIdentity[]> => {
-        const reply = await ask<OwnIdentity>(member, 'who-are-you', {}, ASIDE_MS);
+        const reply = await ask<OwnIdentity>(member, 'who-are-you', {}, MARGIN_MS);
         return typeof reply === 'string' ? [] : [{ node: deps.nodeName(member.id), ...reply }];
       }),
     );
@@ -149,7 +151,8 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
       }
       const { agreement } = deps.membership();
       const view = agreement.activeView;
-      if (view === undefined) return refusal('QUORUM', 'this node is in no view yet: see picket status');
+      if (view === undefined)
+        return refusal('QUORUM', 'this node has not joined a view yet; see picket status');
       if (!agreement.isCoordinator) {
         const forwarded = deps.rpc().forward('fence-test', command);
         return tracked(

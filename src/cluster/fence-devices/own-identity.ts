@@ -1,4 +1,4 @@
-/** Identity of this machine, from its firmware and its BMC: tells whether a fence device is its own. */
+/** Reads this machine's identity from its firmware and BMC, to verify that a fence device belongs to it. */
 
 import { type Identity, identityOf } from '#src/fencing/drivers/identity.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
@@ -6,21 +6,21 @@ import type { Commands, Files } from '#src/host/ports.ts';
 
 export interface OwnIdentity {
   readonly identity: Identity;
-  /** Whether its BMC was asked from inside. */
+  /** Whether the BMC was queried in-band. */
   readonly fromItsBmc: boolean;
 }
 
-/** Folder in which Linux shows the firmware's data (SMBIOS). */
+/** Directory in which Linux exposes the firmware data (SMBIOS). */
 export const DMI_FOLDER = '/sys/class/dmi/id';
 
-/** Finds the identity of this machine. Never rejects. */
+/** Never rejects. */
 export async function ownIdentity(
   { files, commands }: { readonly files: Pick<Files, 'read' | 'stat'>; readonly commands: Commands },
-  folder: string = DMI_FOLDER,
+  directory: string = DMI_FOLDER,
 ): Promise<OwnIdentity> {
   const read = async (name: string): Promise<string | undefined> => {
     try {
-      const data = await files.read(`${folder}/${name}`);
+      const data = await files.read(`${directory}/${name}`);
       return data === undefined ? undefined : new TextDecoder().decode(data).trim();
     } catch {
       return undefined;

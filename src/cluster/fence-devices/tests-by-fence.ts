@@ -1,14 +1,14 @@
-/** A fence shows that its devices work, as a test does. Pure. */
+/** A successful fence shows that its devices work, just as a test does. */
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { DeviceTest } from '#src/fencing/agents/calls.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** What of a test matters to whoever watches the devices. */
+/** The parts of a test result that the device watch needs. */
 export type Tried = Pick<DeviceTest, 'device' | 'ok' | 'why' | 'power' | 'ms'>;
 
-/** Devices with which `by` itself has carried out the last fence of the node; none when it did not succeed so. */
+/** Returns the devices that `by` itself used for the node's last fence, or none if it did not succeed that way. */
 export function testsByFence(node: NodeConfig, by: NodeId, ledger: Ledger): readonly Tried[] {
   const run = lastFenceOf(ledger, node.id)?.record;
   if (run?.state !== 'fenced' || run.by !== by || run.helper !== undefined) return [];

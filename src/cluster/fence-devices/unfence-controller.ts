@@ -1,7 +1,8 @@
 /**
- * `<unfence>` of this node: in a new boot it gives itself back what its fence took, and takes no service before. As
- * under cman it does so only as a member of a view with a majority: otherwise somebody may still be about to fence it,
- * or a majority works without it, and its disks must be left alone. When the view ends, its agents are cancelled.
+ * Runs this node's `<unfence>`. After a boot, the node restores the access that fencing removed, and accepts no service
+ * until then. As under cman, it does so only as a member of a quorate view. Otherwise another node may be about to
+ * fence it, or a majority may be running without it, and it must not touch the disks. The agents are canceled when the
+ * view ends.
  */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
@@ -19,7 +20,7 @@ import type { UnfenceNotes } from './unfence-note.ts';
 export interface UnfenceControllerDeps {
   readonly nodeName: string;
   readonly boot: string;
-  /** Devices in this node's `<unfence>`, by cluster.xml as it is now. */
+  /** The devices in this node's `<unfence>`, according to the current cluster.xml. */
   readonly devices: () => readonly FenceDevice[];
   /** Whether this node is a member of an active view that has a majority. */
   readonly mayRun: () => boolean;
@@ -30,13 +31,13 @@ export interface UnfenceControllerDeps {
 }
 
 export interface UnfenceController {
-  /** Reads what an earlier daemon of this boot has done. To be awaited before this node takes part. Never rejects. */
+  /** Reads what an earlier daemon did during this boot. Must be awaited before this node joins. Never rejects. */
   begin(): Promise<void>;
-  /** Call it when the view, the majority or cluster.xml may have changed. */
+  /** Must be called when the view, the quorum or cluster.xml may have changed. */
   follow(): void;
   viewEnded(): void;
   forbidsStart(): string | undefined;
-  /** State for the coordinator; undefined without `<unfence>`, and before the first try. */
+  /** State for the coordinator; undefined without `<unfence>` and before the first attempt. */
   state(): HealthState | undefined;
   waits(): readonly Condition[];
   stop(): void;
@@ -44,9 +45,9 @@ export interface UnfenceController {
 
 const FIRST_PAUSE_MS: Millis = 1_000;
 const LONGEST_PAUSE_MS: Millis = 60_000;
-const LOOK_AGAIN_MS: Millis = 1_000;
+const POLL_MS: Millis = 1_000;
 
-interface Trouble {
+interface Failure {
   readonly attempts: number;
   readonly why: string;
   /** Wall-clock ms. */
@@ -58,11 +59,11 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
   const began = clock.wall();
   /** Devices that were unfenced in this boot, and when. */
   let done: { readonly devices: readonly string[]; readonly at: Millis } | undefined;
-  let trouble: Trouble | undefined;
+  let lastFailure: Failure | undefined;
   let running: AbortController | undefined;
   let next: { readonly cancel: Cancel; readonly at: Millis } | undefined;
-  /** Timer for the next look whether a try is allowed: a majority can come back without notice. */
-  let glance: Cancel | undefined;
+  /** Timer that polls whether an attempt is allowed, because quorum can return without a notification. */
+  let pollTimer: Cancel | undefined;
   let stopped = false;
 
   function isDone(): boolean {
@@ -71,35 +72,35 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
   }
 
   function follow(): void {
-    if (isDone()) forgetTrouble();
+    if (isDone()) clearFailure();
     if (isDone() || stopped || running !== undefined || next !== undefined) return;
     if (deps.mayRun()) void attempt();
     else
-      glance ??= clock.after(LOOK_AGAIN_MS, () => {
-        glance = undefined;
+      pollTimer ??= clock.after(POLL_MS, () => {
+        pollTimer = undefined;
         follow();
       });
   }
 
-  /** Drops a failure that no longer matters: cluster.xml may not ask for it any more. */
-  function forgetTrouble(): void {
+  /** Clears a failure that no longer matters, for example because cluster.xml no longer requires unfencing. */
+  function clearFailure(): void {
     next?.cancel();
     next = undefined;
-    trouble = undefined;
+    lastFailure = undefined;
   }
 
   async function attempt(): Promise<void> {
-    const mine = new AbortController();
-    running = mine;
+    const controller = new AbortController();
+    running = controller;
     const devices = deps.devices();
-    if (trouble === undefined) {
-      const message = `${deps.nodeName} gives itself back what its fence took (${listOf(devices)})`;
+    if (lastFailure === undefined) {
+      const message = `unfencing ${deps.nodeName} (${listOf(devices)})`;
       deps.emit({ name: 'unfence.started', node: deps.nodeName, message });
     }
-    const why = await unfenceOnce(devices, deps.nodeName, deps.ports, mine.signal);
+    const why = await unfenceOnce(devices, deps.nodeName, deps.ports, controller.signal);
     running = undefined;
-    // Another view may be there already, and another cluster.xml.
-    if (!mine.signal.aborted && !stopped) {
+    // The view or cluster.xml may have changed during the attempt.
+    if (!controller.signal.aborted && !stopped) {
       if (why === undefined) await succeeded(devices);
       else failed(devices, why);
       deps.changed();
@@ -108,20 +109,20 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
   }
 
   async function succeeded(devices: readonly FenceDevice[]): Promise<void> {
-    trouble = undefined;
+    lastFailure = undefined;
     done = { devices: namesOf(devices), at: clock.wall() };
-    const message = `${deps.nodeName} has what its fence took again (${listOf(devices)})`;
+    const message = `${deps.nodeName} is unfenced (${listOf(devices)})`;
     deps.emit({ name: 'unfence.succeeded', node: deps.nodeName, message });
     await deps.notes.write({ boot: deps.boot, ...done });
   }
 
   function failed(devices: readonly FenceDevice[], why: string): void {
-    const attempts = (trouble?.attempts ?? 0) + 1;
-    if (trouble?.why !== why) {
-      const message = `${deps.nodeName} can't give itself back what its fence took (${listOf(devices)}): ${why}`;
+    const attempts = (lastFailure?.attempts ?? 0) + 1;
+    if (lastFailure?.why !== why) {
+      const message = `cannot unfence ${deps.nodeName} (${listOf(devices)}): ${why}`;
       deps.emit({ name: 'unfence.failed', node: deps.nodeName, message });
     }
-    trouble = { attempts, why, since: trouble?.since ?? clock.wall() };
+    lastFailure = { attempts, why, since: lastFailure?.since ?? clock.wall() };
     const wait = Math.min(FIRST_PAUSE_MS * 2 ** (attempts - 1), LONGEST_PAUSE_MS);
     const cancel = clock.after(wait, () => {
       next = undefined;
@@ -131,12 +132,12 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
   }
 
   function progress(): string {
-    if (trouble === undefined)
-      return running === undefined ? 'it is no member of a view with a majority yet' : 'being done';
-    const tried = `failed ${times(trouble.attempts)}: ${trouble.why}`;
-    if (running !== undefined) return `${tried}; being tried again`;
-    if (next === undefined) return `${tried}; tried again in a view with a majority`;
-    return `${tried}; next try in ${Math.max(1, Math.ceil((next.at - clock.now()) / 1000))} s`;
+    if (lastFailure === undefined)
+      return running === undefined ? 'it is not a member of a quorate view yet' : 'in progress';
+    const tried = `failed ${times(lastFailure.attempts)}: ${lastFailure.why}`;
+    if (running !== undefined) return `${tried}; retrying`;
+    if (next === undefined) return `${tried}; will retry in a quorate view`;
+    return `${tried}; next attempt in ${Math.max(1, Math.ceil((next.at - clock.now()) / 1000))} s`;
   }
 
   return {
@@ -147,17 +148,19 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
     viewEnded: () => running?.abort(),
     forbidsStart() {
       if (isDone()) return undefined;
-      const why = trouble === undefined ? '' : `: ${trouble.why}`;
-      return `the unfencing of ${deps.nodeName} has not finished (${listOf(deps.devices())})${why}`;
+      const why = lastFailure === undefined ? '' : `: ${lastFailure.why}`;
+      return `unfencing of ${deps.nodeName} has not finished (${listOf(deps.devices())})${why}`;
     },
     state() {
       if (deps.devices().length === 0) return undefined;
       if (isDone()) return { ok: true, since: done?.at ?? 0, why: '' };
-      return trouble === undefined ? undefined : { ok: false, since: trouble.since, why: trouble.why };
+      return lastFailure === undefined
+        ? undefined
+        : { ok: false, since: lastFailure.since, why: lastFailure.why };
     },
     waits() {
       if (isDone()) return [];
-      const since = trouble?.since ?? began;
+      const since = lastFailure?.since ?? began;
       return [
         condition('fence.unfencing', {
           node: deps.nodeName,
@@ -171,7 +174,7 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
       stopped = true;
       running?.abort();
       next?.cancel();
-      glance?.();
+      pollTimer?.();
     },
   };
 }
@@ -189,9 +192,9 @@ interface UnfencePorts extends AgentPorts {
 }
 
 /**
- * Turns on all devices in their order, also after one that failed (fenced does the same). Undefined when each took the
- * order and none that can tell reads off afterwards; else what failed, one line, without secrets. Never rejects;
- * settles within twice the devices' timeouts and a few seconds for the metadata of each agent.
+ * Turns on all devices in order and continues after a failure, as fenced does. Resolves with undefined if every device
+ * accepted the command and none reports off afterward, or else with the failures on one line, without secrets. Never
+ * rejects, and settles within twice the devices' timeouts plus a few seconds for each agent's metadata.
  */
 export async function unfenceOnce(
   devices: readonly FenceDevice[],
@@ -201,7 +204,7 @@ export async function unfenceOnce(
 ): Promise<string | undefined> {
   const failures: string[] = [];
   for (const device of devices) {
-    if (cancel.aborted) return 'called off';
+    if (cancel.aborted) return 'canceled';
     const failure = await turnOn(device, nodeName, ports, cancel);
     if (failure !== undefined) failures.push(`${device.name}: ${failure}`);
   }
@@ -215,11 +218,11 @@ async function turnOn(
   cancel: AbortSignal,
 ): Promise<string | undefined> {
   const metadata = await ports.catalog.metadata(device.agent);
-  if (cancel.aborted) return 'called off';
+  if (cancel.aborted) return 'canceled';
   const order = await callAgent(ports, device, 'on', nodeName, cancel);
   if (order.kind === 'failed') return order.reason;
   if (metadata?.actions.has('status') !== true) return undefined;
   const status = await callAgent(ports, device, 'status', nodeName, cancel);
-  // Only a device that reads off shows that the order had no effect; one that can't be read has taken it all the same.
-  return status.kind === 'power' && !status.on ? `it took "on", and reads off afterwards` : undefined;
+  // Only "off" shows that the command had no effect. A device that cannot be read has still accepted it.
+  return status.kind === 'power' && !status.on ? `it accepted "on" but still reports off` : undefined;
 }

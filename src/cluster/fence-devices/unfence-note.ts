@@ -1,18 +1,18 @@
-/** Note for the next daemon of the same boot: the unfencing of this node is done. */
+/** Records for later daemons of the same boot that this node has been unfenced. */
 
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
 import type { Files, Log, Millis } from '#src/host/ports.ts';
 
 export interface UnfenceNote {
   readonly boot: string;
-  /** Names of the devices that took the order, in the order of the file. */
+  /** Names of the devices that accepted the command, in configuration order. */
   readonly devices: readonly string[];
   /** Wall-clock ms. */
   readonly at: Millis;
 }
 
 export interface UnfenceNotes extends Pick<BootNotes<UnfenceNote>, 'read'> {
-  /** Writes the note. Never rejects: without it the next daemon only unfences again. */
+  /** Never rejects. If the note is missing, the next daemon simply unfences again. */
   write(note: UnfenceNote): Promise<unknown>;
 }
 

@@ -1,4 +1,4 @@
-/** Compares the clocks of the other nodes with this one's, and remembers since when they differ. */
+/** Compares the other nodes' clocks with the local one, and records when they started to differ. */
 
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -13,7 +13,7 @@ export interface ClockWatch {
   stop(): void;
 }
 
-const LOOK_EVERY_MS: Millis = 2_000;
+const CHECK_INTERVAL_MS: Millis = 2_000;
 
 export function createClockWatch(deps: {
   readonly self: NodeId;
@@ -22,26 +22,26 @@ export function createClockWatch(deps: {
   readonly clock: Clock;
 }): ClockWatch {
   const { clock, nodeName } = deps;
-  /** When each difference was found, monotonic ms: the wall clock may be the one that is wrong. */
+  /** When each difference was detected, in monotonic ms because the local wall clock may be the wrong one. */
   const since = new Map<NodeId, Millis>();
   let timer: Cancel = () => {};
 
-  function look(): readonly ClockDifference[] {
+  function check(): readonly ClockDifference[] {
     const apart = clocksApart(deps.peers(), clock.wall());
     for (const id of since.keys()) if (!apart.some(({ node }) => node === id)) since.delete(id);
     for (const { node } of apart) if (!since.has(node)) since.set(node, clock.now());
     return apart;
   }
 
-  function lookAgain(): void {
-    look();
-    timer = clock.after(LOOK_EVERY_MS, lookAgain);
+  function checkPeriodically(): void {
+    check();
+    timer = clock.after(CHECK_INTERVAL_MS, checkPeriodically);
   }
 
   return {
-    start: lookAgain,
+    start: checkPeriodically,
     warnings: () =>
-      look().map(({ node, ahead }) => {
+      check().map(({ node, ahead }) => {
         const found = clock.wall() - (clock.now() - (since.get(node) ?? clock.now()));
         const own = nodeName(deps.self);
         return condition('clock.skew', { node: nodeName(node), nodes: [own], own, ahead, since: found });

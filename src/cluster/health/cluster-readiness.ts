@@ -1,4 +1,4 @@
-/** The coordinator's knowledge of what services stand on, node by node: from the ledger and from members' reports. */
+/** The coordinator's record of service prerequisites on each node, built from the ledger and members' reports. */
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
 import {
   type ReadinessRecord,
@@ -16,29 +16,29 @@ import type { ClusterHealthDeps } from './cluster-health.ts';
 export interface ClusterReadinessDeps
   extends Pick<ClusterHealthDeps, 'view' | 'ledger' | 'clock' | 'submit'> {
   readonly agents: AgentRegistry;
-  /** Called when a node may take other services than before. */
+  /** Called when the set of services that a node can run may have changed. */
   readonly changed: () => void;
 }
 
 export interface ClusterReadiness {
-  /** Takes a member's report on itself. Anything else is ignored. */
+  /** Handles a member's report about itself. Invalid reports are ignored. */
   told(node: NodeId, text: string): void;
-  /** Whether the service stands on something that has to be ready before it can start. */
+  /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
-  /** Whether the node is about to tell for the first time since its boot: worth waiting for, but not for ever. */
+  /** Whether the node's first report since its boot is still expected, which is worth a limited wait. */
   isAwaited(node: NodeId): boolean;
   stop(): void;
 }
 
-/** A member tells within a heartbeat or two, when DRBD's tools have answered. */
-const FIRST_TOLD_MS: Millis = 10_000;
+/** A member reports within a heartbeat or two, once DRBD's tools have responded. */
+const FIRST_REPORT_MS: Millis = 10_000;
 
 export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadiness {
   const { view, ledger } = deps;
   const records = new Map<NodeId, ReadinessRecord>();
   const began = deps.clock.now();
-  const overdue = deps.clock.after(FIRST_TOLD_MS, deps.changed);
+  const overdue = deps.clock.after(FIRST_REPORT_MS, deps.changed);
   const bootOf = (node: NodeId): string | undefined =>
     view.members.find((member) => member.id === node)?.incarnation.boot;
   const recordOf = (node: NodeId): ReadinessRecord | undefined =>
@@ -49,8 +49,8 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
       const record = readReadiness(text);
       if (record === undefined) return;
       records.set(node, record);
-      void deps.submit(new Map([[readinessKey(node), record]])).then((inForce) => {
-        if (inForce) deps.changed();
+      void deps.submit(new Map([[readinessKey(node), record]])).then((isCommitted) => {
+        if (isCommitted) deps.changed();
       });
     },
     isNeeded(service) {
@@ -61,7 +61,7 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
       return is;
     },
     unready: (node, { id }) => unreadyBy(recordOf(node), bootOf(node), id),
-    isAwaited: (node) => recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_TOLD_MS,
+    isAwaited: (node) => recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS,
     stop: overdue,
   };
 }

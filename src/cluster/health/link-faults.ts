@@ -1,4 +1,4 @@
-/** Names what is wrong with each link, in one sentence, from what this node hears and others say they hear. Pure. */
+/** Describes each link's fault in one sentence, from the heartbeats that this node and its peers receive. */
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -10,9 +10,9 @@ export interface LinkFaultInput {
   readonly links: readonly string[];
   readonly peers: readonly PeerView[];
   readonly nodeName: (id: NodeId) => string;
-  /** Why this node can't use a link yet, by link. */
+  /** Why this node cannot use a link yet, by link. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** Whether this node's own interface has carrier on that link; undefined when it can't be told. */
+  /** Whether this node's interface on that link has carrier; undefined if unknown. */
   readonly carrier?: (link: number) => boolean | undefined;
 }
 
@@ -24,7 +24,7 @@ export interface LinkTrouble {
   readonly ends: readonly NodeId[];
   /** Nodes whose interface has no carrier. */
   readonly unplugged: readonly NodeId[];
-  /** This node can't use its own address. */
+  /** This node cannot use its own address. */
   readonly unbound: boolean;
   /** Heartbeats pass, but longer packets do not. */
   readonly narrow: boolean;
@@ -33,7 +33,7 @@ export interface LinkTrouble {
 
 export interface LinkFault {
   readonly link: string;
-  /** "link sn: node2 hears nobody; bcn is fine" */
+  /** For example, "link sn: node2 receives no heartbeats; bcn is fine". */
   readonly text: string;
   readonly trouble: LinkTrouble;
 }
@@ -42,11 +42,11 @@ interface Pair {
   readonly a: NodeId;
   readonly b: NodeId;
   readonly up: boolean;
-  /** The dead direction, in words, when only one is known to be dead. */
+  /** Describes the failed direction, if only one is known to have failed. */
   readonly oneWay: string | undefined;
 }
 
-/** Faults, in the links' order. Only nodes that are heard on some link count: of the others all links are silent. */
+/** Returns the faults in link order. Peers without heartbeats on any link are ignored, as all their links are down. */
 export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
   const { links, unbound = new Map<number, string>() } = input;
   if (unbound.size === 0 && links.every((_, link) => nothingIsDown(link, input.peers))) return [];
@@ -62,7 +62,7 @@ export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
     const what =
       why === undefined
         ? [describe(pairs[link] ?? [], link, input), ...narrow(link, input)].filter(Boolean).join(', ')
-        : `${input.nodeName(input.self)} does not use it yet: ${why}`;
+        : `${input.nodeName(input.self)} is not using it yet: ${why}`;
     return [
       { link: name, text: `link ${name}: ${what}${rest}`, trouble: troubleOn(link, pairs[link], input) },
     ];
@@ -72,7 +72,7 @@ export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
 /** The fault of the first pair that has one. */
 function troubleOn(link: number, pairs: readonly Pair[] = [], input: LinkFaultInput): LinkTrouble {
   const down = pairs.filter(({ up }) => !up);
-  const tight = heard(input).find(({ links }) => links[link]?.longest !== undefined)?.id;
+  const tight = livePeers(input).find(({ links }) => links[link]?.longest !== undefined)?.id;
   const { a, b } = down[0] ?? { a: input.self, b: tight ?? input.self };
   const ends = [...new Set(down.flatMap((pair) => [pair.a, pair.b]))];
   return {
@@ -86,7 +86,7 @@ function troubleOn(link: number, pairs: readonly Pair[] = [], input: LinkFaultIn
   };
 }
 
-/** Whether nobody reports anything down on that link: the usual case, kept cheap for a look every keepalive. */
+/** Whether no node reports a fault on that link. This common case must be cheap, because it runs every keepalive. */
 function nothingIsDown(link: number, peers: readonly PeerView[]): boolean {
   for (const peer of peers) {
     if (!isHeard(peer.state)) continue;
@@ -100,14 +100,16 @@ function nothingIsDown(link: number, peers: readonly PeerView[]): boolean {
   return true;
 }
 
-/** Texts on peers with which heartbeats pass on that link, and nothing longer does. */
+/** Describes the peers with which heartbeats get through on that link, but longer packets do not. */
 function narrow(link: number, input: LinkFaultInput): readonly string[] {
   const { self, nodeName } = input;
-  return heard(input).flatMap(({ id, links }) => {
+  return livePeers(input).flatMap(({ id, links }) => {
     const longest = links[link]?.longest;
     if (longest === undefined) return [];
     const what = longest === 0 ? 'heartbeats' : `${longest} bytes`;
-    return [`nothing longer than ${what} gets through between ${nodeName(self)} and ${nodeName(id)} (MTU?)`];
+    return [
+      `packets longer than ${what} are lost between ${nodeName(self)} and ${nodeName(id)} (check the MTU)`,
+    ];
   });
 }
 
@@ -116,35 +118,35 @@ function isDown(claims: readonly Echo[], about: NodeId): boolean {
   return true;
 }
 
-function heard(input: LinkFaultInput): readonly PeerView[] {
+function livePeers(input: LinkFaultInput): readonly PeerView[] {
   return input.peers.filter(({ state }) => isHeard(state));
 }
 
 /** State of each pair of nodes on that link, as far as it is known. */
 function pairsOn(link: number, input: LinkFaultInput): readonly Pair[] {
   const { self, nodeName } = input;
-  const peers = heard(input);
+  const peers = livePeers(input);
   const own = peers.map(({ id, links }): Pair => {
     const seen = links[link];
     const up = seen?.up === true;
     const [deaf, mute] = seen?.half === true ? [id, self] : [self, id];
     const isOneWay = seen?.half === true || seen?.deaf === true;
-    const oneWay = isOneWay ? `${nodeName(deaf)} does not hear ${nodeName(mute)}` : undefined;
+    const oneWay = isOneWay ? `${nodeName(deaf)} receives no heartbeats from ${nodeName(mute)}` : undefined;
     return { a: self, b: id, up, oneWay };
   });
-  const told = peers.flatMap((one, index) =>
+  const reported = peers.flatMap((one, index) =>
     peers.slice(index + 1).flatMap((other): readonly Pair[] => {
-      const words = [claim(one, other.id, link), claim(other, one.id, link)].filter(
-        (word) => word !== undefined,
+      const reports = [claim(one, other.id, link), claim(other, one.id, link)].filter(
+        (report) => report !== undefined,
       );
-      if (words.length === 0) return [];
-      return [{ a: one.id, b: other.id, up: words.every(Boolean), oneWay: undefined }];
+      if (reports.length === 0) return [];
+      return [{ a: one.id, b: other.id, up: reports.every(Boolean), oneWay: undefined }];
     }),
   );
-  return [...own, ...told];
+  return [...own, ...reported];
 }
 
-/** Whether the peer reports its link to `about` as up; undefined if it is not heard on this link, or does not say. */
+/** Whether the peer reports its link to `about` as up; undefined if no such report arrives on this link. */
 function claim(peer: PeerView, about: NodeId, link: number): boolean | undefined {
   const seen = peer.links[link];
   if (seen?.claims === undefined || (!seen.up && seen.half !== true)) return undefined;
@@ -157,23 +159,23 @@ function describe(pairs: readonly Pair[], link: number, input: LinkFaultInput): 
   const down = pairs.filter(({ up }) => !up);
   const ids = [...new Set(pairs.flatMap(({ a, b }) => [a, b]))].sort((a, b) => a - b);
   if (down.length === pairs.length && ids.length > 2 && down.every(({ oneWay }) => oneWay === undefined)) {
-    // A node that hears nobody can't tell whether it is alone or the link is dead; the others can.
+    // A node that receives nothing cannot distinguish its own fault from a dead link. The other nodes can.
     return hasNoCarrier(link, self, input)
       ? `${nodeName(self)} has no carrier`
-      : `${nodeName(self)} hears nobody`;
+      : `${nodeName(self)} receives no heartbeats`;
   }
   const alone = ids.find((id) => isAlone(id, pairs));
   if (alone !== undefined && ids.length > 2) {
     const carrier = hasNoCarrier(link, alone, input) ? ' (no carrier)' : '';
-    return `${nodeName(alone)} hears nobody${carrier}`;
+    return `${nodeName(alone)} receives no heartbeats${carrier}`;
   }
-  const words = down.map(({ a, b, oneWay }) => {
+  const reports = down.map(({ a, b, oneWay }) => {
     if (oneWay !== undefined) return oneWay;
     const without = [a, b].filter((id) => hasNoCarrier(link, id, input)).map(nodeName);
     const carrier = without.length === 0 ? '' : ` (${without.join(' and ')}: no carrier)`;
     return `down between ${nodeName(a)} and ${nodeName(b)}${carrier}`;
   });
-  return words.join(', ');
+  return reports.join(', ');
 }
 
 /** Whether every pair with the node is down in both directions, as far as known, and some pair without it is up. */
@@ -184,7 +186,7 @@ function isAlone(id: NodeId, pairs: readonly Pair[]): boolean {
   return dead && others.some(({ up }) => up);
 }
 
-/** Whether the node reports no carrier on that link itself, on whatever link it is heard. */
+/** Whether the node itself reports no carrier on that link. The report may arrive on any link. */
 function hasNoCarrier(link: number, id: NodeId, { peers, self, carrier }: LinkFaultInput): boolean {
   if (id === self) return carrier?.(link) === false;
   return peers.find((peer) => peer.id === id)?.heartbeat?.carriers?.[link] === 'down';

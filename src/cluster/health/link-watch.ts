@@ -1,4 +1,4 @@
-/** Tells of links that go down and come up, and names the fault, once it has lasted for two looks a keepalive apart. */
+/** Reports links that go down or come up, and their faults, once two checks one keepalive apart agree. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -13,7 +13,7 @@ export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
   readonly self: NodeId;
   readonly links: () => readonly string[];
   readonly peers: () => readonly PeerView[];
-  /** Why this node can't use a link yet, by link. */
+  /** Why this node cannot use a link yet, by link. */
   readonly unbound: () => ReadonlyMap<number, string>;
   /** See LinkFaultInput. */
   readonly carrier: (link: number) => boolean | undefined;
@@ -24,41 +24,41 @@ export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
 
 export interface LinkWatch {
   start(): void;
-  /** One for each link that has a fault. */
+  /** One warning for each faulty link. */
   warnings(): readonly Condition[];
   stop(): void;
 }
 
-/** State that was reported last, and the one seen at the last look. */
-interface Told<T> {
+/** The last reported state, and the state at the last check. */
+interface Debounced<T> {
   value: T;
   seen: T;
 }
 
 export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
-  const up = new Map<NodeId, Map<string, Told<boolean>>>();
-  const faults = new Map<string, Told<string>>();
-  /** Of each link whose fault is reported. */
+  const up = new Map<NodeId, Map<string, Debounced<boolean>>>();
+  const faults = new Map<string, Debounced<string>>();
+  /** The warning for each link whose fault has been reported. */
   const warnings = new Map<string, Condition>();
   /** Links whose fault was reported, and which have carried no heartbeats since. */
   const unproven = new Set<string>();
   let timer: Cancel = () => {};
   let stopped = false;
-  /** Whether no fault was seen at the last look, and none is reported. */
+  /** Whether the last check found no fault and none is reported. */
   let quiet = true;
 
-  /** Whether the state is the same as at the last look, and has not been reported. */
-  function isNew<T>(all: Map<string, Told<T>>, key: string, value: T, first: T): boolean {
-    const told = all.get(key) ?? { value: first, seen: first };
-    const lasts = told.seen === value && told.value !== value;
-    if (lasts) told.value = value;
-    told.seen = value;
-    all.set(key, told);
+  /** Whether the state is unchanged since the last check and has not been reported yet. */
+  function isNew<T>(all: Map<string, Debounced<T>>, key: string, value: T, first: T): boolean {
+    const debounced = all.get(key) ?? { value: first, seen: first };
+    const lasts = debounced.seen === value && debounced.value !== value;
+    if (lasts) debounced.value = value;
+    debounced.seen = value;
+    all.set(key, debounced);
     return lasts;
   }
 
-  function upOf(peer: NodeId): Map<string, Told<boolean>> {
-    const known = up.get(peer) ?? new Map<string, Told<boolean>>();
+  function upOf(peer: NodeId): Map<string, Debounced<boolean>> {
+    const known = up.get(peer) ?? new Map<string, Debounced<boolean>>();
     up.set(peer, known);
     return known;
   }
@@ -92,19 +92,19 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
     deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
-  function look(): void {
+  function check(): void {
     if (stopped) return;
-    timer = deps.clock.after(deps.every(), look);
+    timer = deps.clock.after(deps.every(), check);
     const links = deps.links();
     const peers = deps.peers();
     for (const { id, state, links: seen } of peers) {
-      // For a dead peer, the event peer.dead says it all.
+      // The peer.dead event already covers a dead peer.
       if (!isHeard(state)) continue;
-      const told = upOf(id);
+      const debounced = upOf(id);
       for (let index = 0; index < links.length; index++) {
         const link = links[index] as string;
         const isUp = seen[index]?.up === true;
-        if (!isNew(told, link, isUp, true)) continue;
+        if (!isNew(debounced, link, isUp, true)) continue;
         const node = deps.nodeName(id);
         const why = isUp ? '' : `: ${seen[index]?.reason}`;
         const message = `link ${link} to ${node} is ${isUp ? 'up' : 'down'}${why}`;
@@ -119,16 +119,16 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
         if (fault === undefined) warnings.delete(link);
         else warn(fault);
       }
-      // A fault also ends with the death of the peer, which mends nothing.
+      // A fault also disappears when the peer dies, which does not mean that the link is repaired.
       const isUp = fault === undefined && peers.some((peer) => peer.links[index]?.up === true);
       if (isUp && !warnings.has(link) && unproven.delete(link))
-        deps.emit({ name: 'link.ok', message: `link ${link} is fine again`, data: { link } });
+        deps.emit({ name: 'link.ok', message: `link ${link} has recovered`, data: { link } });
     }
     quiet = found.length === 0 && unproven.size === 0;
   }
 
   return {
-    start: look,
+    start: check,
     warnings: () => [...warnings.values()],
     stop() {
       stopped = true;

@@ -1,4 +1,4 @@
-/** Tells the other members what this node has found wrong with itself, once it has lasted for two looks. */
+/** Publishes this node's warnings about itself to the other members, once they have persisted for two checks. */
 
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import {
@@ -14,14 +14,14 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface OwnWarnings {
   start(): void;
-  /** Call it when the ledger or the view has changed. */
+  /** Must be called when the ledger or the view has changed. */
   follow(): void;
-  /** Since when a warning with that text stands, wall-clock ms; undefined when this node has not noted it. */
+  /** When the warning with that text first appeared, in wall-clock ms; undefined if this node has not recorded it. */
   sinceOf(text: string): Millis | undefined;
   stop(): void;
 }
 
-const LOOK_EVERY_MS: Millis = 2_000;
+const CHECK_INTERVAL_MS: Millis = 2_000;
 
 export function createOwnWarnings({
   self,
@@ -33,7 +33,7 @@ export function createOwnWarnings({
   readonly self: NodeId;
   readonly ledger: () => Ledger;
   readonly find: () => readonly Condition[];
-  /** Warnings that the others have themselves: only their time is noted. */
+  /** Warnings that the other nodes derive themselves. Only their start time is recorded. */
   readonly findMore: () => readonly Condition[];
 }): OwnWarnings {
   const since = new Map<string, Millis>();
@@ -47,7 +47,7 @@ export function createOwnWarnings({
     isStored: ({ warnings }) => sameWarnings(warnings, warningsOf(ledger(), self)),
   });
 
-  function look(): void {
+  function check(): void {
     const own = find();
     const texts = new Set([...own, ...findMore()].map(({ text }) => text));
     for (const text of since.keys()) if (!texts.has(text)) since.delete(text);
@@ -56,11 +56,11 @@ export function createOwnWarnings({
     if (seen !== undefined && sameWarnings(found.warnings, seen.warnings)) lasting = found;
     seen = found;
     publisher.follow();
-    timer = deps.clock.after(LOOK_EVERY_MS, look);
+    timer = deps.clock.after(CHECK_INTERVAL_MS, check);
   }
 
   return {
-    start: look,
+    start: check,
     follow: () => publisher.follow(),
     sinceOf: (text) => since.get(text),
     stop() {

@@ -1,4 +1,4 @@
-/** Daemons of other nodes that end and are started again and again: each start is a new incarnation of the same boot. */
+/** Detects peer daemons that restart repeatedly. Each start is a new incarnation within the same boot. */
 
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -6,21 +6,21 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 
 export interface RestartWatch {
-  /** A new start of that node's daemon was heard. */
+  /** Called when a new start of that node's daemon is detected. */
   started(node: NodeId, incarnation: Incarnation): void;
   warnings(): readonly Condition[];
 }
 
-/** Starts that follow each other within this time belong together; so long the last one is told. */
-const TOGETHER: Millis = 10 * 60_000;
-/** Fewer may be somebody's work, such as an update. */
-const OFTEN = 3;
+/** Starts within this time of each other form a series. The warning lasts this long after the last start. */
+const SERIES_WINDOW: Millis = 10 * 60_000;
+/** Fewer restarts may be deliberate, for example during an upgrade. */
+const MIN_RESTARTS = 3;
 
 interface Series {
   readonly boot: string;
   readonly first: number;
   readonly last: number;
-  /** Wall-clock ms of the first and the last start after another. */
+  /** Times of the first and last start in the series, in wall-clock ms. */
   readonly since: Millis;
   readonly at: Millis;
 }
@@ -34,13 +34,13 @@ export function createRestartWatch(
     started(node, { boot, count }) {
       const at = clock.wall();
       const before = all.get(node);
-      const goesOn = before?.boot === boot && before.last < count && at - before.at < TOGETHER;
-      if (!goesOn) all.set(node, { boot, first: count, last: count, since: at, at });
+      const continuesSeries = before?.boot === boot && before.last < count && at - before.at < SERIES_WINDOW;
+      if (!continuesSeries) all.set(node, { boot, first: count, last: count, since: at, at });
       else all.set(node, { ...before, last: count, at });
     },
     warnings: () =>
       [...all].flatMap(([node, { first, last, since, at }]) =>
-        last - first < OFTEN || clock.wall() - at >= TOGETHER
+        last - first < MIN_RESTARTS || clock.wall() - at >= SERIES_WINDOW
           ? []
           : [condition('daemon.restarting', { node: nodeName(node), count: last - first, since })],
       ),

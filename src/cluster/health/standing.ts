@@ -1,4 +1,4 @@
-/** Warnings about other nodes that follow from what their heartbeats say: clocks that differ, hosts that stood still. Pure. */
+/** Warnings derived from other nodes' heartbeats: clock skew and stalled hosts. */
 
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -7,10 +7,10 @@ import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView, StoodStill } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-/** Clocks that are kept by NTP differ by far less, and a heartbeat is never that late. */
-const APART_MS: Millis = 10_000;
-/** A standstill is told for so long. */
-const TOLD_MS: Millis = 60 * 60_000;
+/** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
+const MAX_SKEW_MS: Millis = 10_000;
+/** How long a stall is reported. */
+const STALL_WARNING_MS: Millis = 60 * 60_000;
 
 export interface ClockDifference {
   readonly node: NodeId;
@@ -18,12 +18,12 @@ export interface ClockDifference {
   readonly ahead: Millis;
 }
 
-/** Peers whose clock shows another time than this node's. `wall`: the time here. */
+/** Returns the peers whose clock differs from this node's. `wall` is the local time. */
 export function clocksApart(peers: readonly PeerView[], wall: Millis): readonly ClockDifference[] {
   return peers.flatMap(({ id, state, heartbeat, silentFor = 0 }) => {
     if (!isHeard(state) || heartbeat?.wall === undefined) return [];
     const ahead = heartbeat.wall + silentFor - wall;
-    return Math.abs(ahead) < APART_MS ? [] : [{ node: id, ahead }];
+    return Math.abs(ahead) < MAX_SKEW_MS ? [] : [{ node: id, ahead }];
   });
 }
 
@@ -48,7 +48,7 @@ export function standstills({
   return all
     .toSorted((a, b) => a.id - b.id)
     .flatMap(({ id, stoodStill }) => {
-      if (stoodStill === undefined || stoodStill.ago > TOLD_MS) return [];
+      if (stoodStill === undefined || stoodStill.ago > STALL_WARNING_MS) return [];
       const since = wall - stoodStill.ago;
       return [condition('daemon.stalled', { node: names(id), ms: stoodStill.for, deadtime, since })];
     });

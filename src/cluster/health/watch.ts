@@ -1,5 +1,5 @@
 /**
- * Runs the checks of `<health>` on this node, each at its interval, and tells the coordinator what has changed.
+ * Runs the `<health>` checks on this node, each at its own interval, and reports changes to the coordinator.
  *
  * A failed check moves a service only after every node has run that check. Otherwise the service would move to the node
  * that detects the failure last.
@@ -41,15 +41,15 @@ export interface HealthWatchDeps {
 }
 
 export interface HealthWatch {
-  /** Begins the checks of cluster.xml as it is now; call it again when that has changed. */
+  /** Starts the checks in the current cluster.xml. Must be called again when the configuration changes. */
   start(): void;
-  /** Call it when the ledger or the view has changed: this node's results may be missing there. */
+  /** Must be called when the ledger or the view has changed, because the ledger may lack this node's results. */
   follow(): void;
   stop(): void;
 }
 
-/** Pause before a first failure is checked again: it counts only then, as services move because of it. */
-const SECOND_LOOK_MS: Millis = 1_000;
+/** Delay before a first failure is rechecked. A failure must be confirmed because it causes services to move. */
+const RECHECK_MS: Millis = 1_000;
 const SCRIPT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const LONGEST_REASON = 200;
 
@@ -57,16 +57,16 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   const { clock } = deps.ports;
   const states = new Map<string, HealthState>();
   let run = 0;
-  /** Ends the pause before the next look, by check. */
+  /** Interrupts the wait before each check's next run. */
   const wakers = new Map<string, () => void>();
   let failingElsewhere: ReadonlySet<string> = new Set();
 
   async function watch(check: HealthCheck, mine: number): Promise<void> {
     while (run === mine) {
-      let why = await look(check, deps.ports, deps.nodeName);
+      let why = await runCheck(check, deps.ports, deps.nodeName);
       if (why !== '' && states.get(check.name)?.ok !== false) {
-        await pause(clock, SECOND_LOOK_MS);
-        why = await look(check, deps.ports, deps.nodeName);
+        await pause(clock, RECHECK_MS);
+        why = await runCheck(check, deps.ports, deps.nodeName);
       }
       if (run !== mine) return;
       found(check, why);
@@ -85,8 +85,8 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     return promise;
   }
 
-  /** Repeats checks at once that fail on other nodes: whether they pass here decides whether services move here. */
-  function lookWhereOthersFail(): void {
+  /** Immediately reruns checks that fail on other nodes, because the local result decides whether services move here. */
+  function recheckFailingElsewhere(): void {
     const failing = new Set<string>();
     const { health, nodes } = deps.config();
     if (health.length === 0) return;
@@ -100,8 +100,8 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     failingElsewhere = failing;
   }
 
-  function found({ name }: HealthCheck, said: string): void {
-    const why = oneLine(deps.redact(said));
+  function found({ name }: HealthCheck, output: string): void {
+    const why = oneLine(deps.redact(output));
     const before = states.get(name);
     const ok = why === '';
     if (before?.ok === ok) return;
@@ -117,7 +117,7 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     const unfence = deps.unfence();
     const known = unfence === undefined ? [...states] : [...states, [UNFENCE_CHECK, unfence] as const];
     if (known.length === 0) return undefined;
-    // Always in the same order, so that equal records are equal as text.
+    // The checks are sorted so that equal records serialize identically.
     const checks = known.sort(([a], [b]) => (a < b ? -1 : 1));
     return { boot: deps.boot, checks: Object.fromEntries(checks) };
   }
@@ -140,7 +140,7 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
       for (const check of health) void watch(check, run);
     },
     follow() {
-      lookWhereOthersFail();
+      recheckFailingElsewhere();
       publisher.follow();
     },
     stop() {
@@ -151,8 +151,8 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   };
 }
 
-/** Runs a check: resolves with the fault, in one line, or ''. Never rejects; settles within the check's timeout. */
-async function look(
+/** Resolves with a one-line description of the fault, or ''. Never rejects, and settles within the check's timeout. */
+async function runCheck(
   { kind, target, timeout }: HealthCheck,
   { commands, files }: HealthWatchDeps['ports'],
   nodeName: string,
@@ -162,7 +162,7 @@ async function look(
       return lookAtCarrier(files, target);
     case 'ping': {
       const answer = await pingOnce(commands, target);
-      return answer === 'silent' ? `${target} does not answer` : '';
+      return answer === 'silent' ? `${target} does not respond` : '';
     }
     case 'script': {
       const env = { PATH: SCRIPT_PATH, LC_ALL: 'C', PICKET_NODE: nodeName };

@@ -1,6 +1,6 @@
 /**
- * Gives out this host's part of a report, and fetches those of other members. A part is gathered by a program of its own,
- * one at a time, and travels in pieces: no message is long enough to hold up another one.
+ * Serves this host's part of a report, and fetches the parts of other members. A separate process collects one part at
+ * a time. Parts are transferred in chunks, so that no message is large enough to delay others.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
@@ -14,7 +14,7 @@ import type { Membership } from '#src/membership/membership.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 
 export interface ReportDeskDeps {
-  /** `gatherReport`: absent where no report can be made. */
+  /** `gatherReport` is absent if reports are unsupported. */
   readonly node: Pick<NodeDeps, 'self' | 'gatherReport'>;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   readonly membership: () => Pick<Membership, 'agreement'>;
@@ -27,14 +27,14 @@ export interface ReportDesk extends HandlersOf<'report'> {
   answer(request: unknown): Promise<ReportAnswer>;
 }
 
-/** Bytes of a piece. A member's sessions carry its orders, too. */
+/** Chunk size in bytes. It is small because a member's sessions also carry its commands. */
 export const PIECE_BYTES = 128 * 1024;
-/** A part that nobody fetches is given up after this time. */
+/** A part that is not fetched is discarded after this time. */
 const KEPT_MS: Millis = 60_000;
-/** Longer than gathering takes at most. */
-const GATHER_WITHIN: Millis = 150_000;
-const PIECE_WITHIN: Millis = 5_000;
-/** A view that ends costs the answer, and the next one forms within seconds. */
+/** Longer than the maximum collection time. */
+const GATHER_TIMEOUT: Millis = 150_000;
+const PIECE_TIMEOUT: Millis = 5_000;
+/** A reply is lost when the view ends, and the next view forms within seconds. */
 const TRIES = 6;
 const PAUSE_MS: Millis = 2_000;
 
@@ -42,9 +42,9 @@ interface Part {
   readonly number: number;
   readonly span: string;
   readonly answer: Promise<ReportAnswer>;
-  /** Undefined while it is gathered. */
+  /** Undefined while the part is being collected. */
   bytes?: Uint8Array;
-  /** The last piece was asked for: it may be asked for again, but nobody has to wait for that. */
+  /** The last chunk was requested. It may be requested again, but a new report does not have to wait for that. */
   fetched: boolean;
 }
 
@@ -62,12 +62,12 @@ export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
 
   function begin(from: number, to: number): ReportAnswer | Promise<ReportAnswer> {
     const gather = here.gatherReport;
-    if (gather === undefined) return { problem: 'its picketd can gather no report' };
+    if (gather === undefined) return { problem: 'its picketd cannot collect a report' };
     const span = `${from} ${to}`;
     if (current?.fetched === false) {
-      // Whoever has lost the answer with a view asks again.
+      // A requester that lost the reply in a view change repeats its request.
       if (current.span === span) return current.answer;
-      return { problem: 'it gathers another report just now: try again in a minute' };
+      return { problem: 'it is collecting another report; try again in a minute' };
     }
     const number = ++numbers;
     const answer = gather({ from, to }).then((bytes): ReportAnswer => {
@@ -84,7 +84,7 @@ export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
     const part = current;
     const start = index * PIECE_BYTES;
     if (part?.bytes === undefined || part.number !== number || start >= part.bytes.length)
-      return { problem: 'it does not have this part any more' };
+      return { problem: 'it no longer has this part of the report' };
     const data = Buffer.from(part.bytes.subarray(start, start + PIECE_BYTES)).toString('base64');
     part.fetched ||= start + PIECE_BYTES >= part.bytes.length;
     keep(part);
@@ -95,7 +95,7 @@ export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
     const { from, to, part, piece: index } = request as Readonly<Record<string, unknown>>;
     if (isCount(from) && isCount(to)) return begin(from, to);
     if (isCount(part) && isCount(index)) return piece(part, index);
-    return { problem: 'its picketd does not understand the question' };
+    return { problem: 'its picketd does not understand the request' };
   }
 
   function memberOf(node: NodeId | undefined): Member | undefined {
@@ -108,7 +108,7 @@ export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
     within: Millis,
   ): Promise<unknown> {
     const member = memberOf(node);
-    if (member === undefined) return new Error('it is no member of the cluster now');
+    if (member === undefined) return new Error('it is not a member of the cluster');
     return deps.rpc().ask(member, REPORT_QUESTION, request, within);
   }
 
@@ -118,12 +118,12 @@ export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
       const node = deps.config().nodes.find((one) => one.name === name)?.id;
       if (node === here.self.id) return answer(request);
       const isPiece = 'piece' in request;
-      const end = clock.now() + GATHER_WITHIN;
+      const end = clock.now() + GATHER_TIMEOUT;
       for (let tries = 1; ; tries++) {
         const isMember = memberOf(node) !== undefined;
-        const told = await askMember(node, request, isPiece ? PIECE_WITHIN : end - clock.now());
+        const reply = await askMember(node, request, isPiece ? PIECE_TIMEOUT : end - clock.now());
         const isOver = tries === TRIES || clock.now() >= end || (tries === 1 && !isMember && !isPiece);
-        if (!(told instanceof Error) || isOver) return asAnswer(told);
+        if (!(reply instanceof Error) || isOver) return asAnswer(reply);
         await pause(clock, PAUSE_MS);
       }
     },
@@ -140,5 +140,5 @@ function asAnswer(answer: unknown): ReportAnswer {
   if (isCount(part) && isCount(pieces)) return { part, pieces };
   if (typeof data === 'string') return { data };
   if (typeof problem === 'string') return { problem };
-  return { problem: 'its Picket is of an older version, which gathers no report' };
+  return { problem: 'it runs an older version of Picket that cannot collect reports' };
 }

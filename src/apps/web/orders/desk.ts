@@ -1,6 +1,6 @@
 /**
- * Takes commands from the page, asks first where that belongs to them, and keeps what comes of them: a command goes on, and
- * its result is shown, whether or not the browser that gave it is still there.
+ * Accepts commands from the page, asks for confirmation where required, and keeps their results. A command continues,
+ * and its result is shown, even if the browser that issued it has disconnected.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -19,15 +19,16 @@ import { type Question, questionFor } from './questions.ts';
 
 export interface Desk {
   /**
-   * Begins the command and returns undefined, or what has to be answered first. `answer`: the name as typed, or any text for a
-   * question that a click answers. Rejects with ProblemError, and with ControlError when picketd does not answer.
+   * Starts the command and returns undefined, or returns a question that must be answered first. `answer` is the typed
+   * node name, or any text for a plain confirmation. Rejects with ProblemError, and with ControlError if picketd does
+   * not respond.
    */
-  give(words: readonly string[], answer: string | undefined, who: string): Promise<Question | undefined>;
-  /** Commands in progress and those that ended lately, the newest first. `events`: what happened meanwhile. */
+  give(args: readonly string[], answer: string | undefined, who: string): Promise<Question | undefined>;
+  /** Running and recently finished commands, newest first. `events` supplies their progress messages. */
   view(events: readonly ClusterEvent[]): readonly OrderView[];
 }
 
-interface Given extends Omit<OrderView, 'text'> {
+interface IssuedCommand extends Omit<OrderView, 'text'> {
   readonly order: Order;
   readonly since: Millis;
   readonly ended: Millis | undefined;
@@ -36,44 +37,48 @@ interface Given extends Omit<OrderView, 'text'> {
 
 /** How long the result of a command is shown. */
 const SHOWN: Millis = 5 * 60_000;
-/** More than that at once is no person at work. */
-const MOST_RUNNING = 20;
+/** No operator runs more commands than this concurrently. */
+const MAX_RUNNING = 20;
 
-/** `changed` is called when a command begins and when it ends. */
+/** `changed` is called when a command starts and when it finishes. */
 export function createDesk(client: ControlClient, clock: Clock, changed: () => void): Desk {
-  let orders: readonly Given[] = [];
+  let orders: readonly IssuedCommand[] = [];
   let last = 0;
 
-  async function carryOut(given: Given, words: readonly string[]): Promise<void> {
-    const outcome = await order(client, given.order, given.who).then(
+  async function execute(issued: IssuedCommand, args: readonly string[]): Promise<void> {
+    const outcome = await order(client, issued.order, issued.who).then(
       (result) => ({
         state: isGood(result) ? ('done' as const) : ('failed' as const),
-        result: wordsOf(resultLine(result, subjectOf(given.order), words[1] ?? ''), result.steps),
+        result: wordsOf(resultLine(result, subjectOf(issued.order), args[1] ?? ''), result.steps),
       }),
       (error: unknown) => {
         if (!(error instanceof ControlError)) throw error;
         return { state: 'failed' as const, result: [error.message] };
       },
     );
-    orders = orders.map((one) => (one.id === given.id ? { ...one, ...outcome, ended: clock.wall() } : one));
+    orders = orders.map((one) => (one.id === issued.id ? { ...one, ...outcome, ended: clock.wall() } : one));
     changed();
   }
 
   return {
-    async give(words, answer, who) {
-      const read = readOrder(words);
-      const line = commandLine({ command: words });
-      if (read === undefined) throw new ProblemError(problem(400, `${line}: type that at a terminal`));
+    async give(args, answer, who) {
+      const read = readOrder(args);
+      const line = commandLine({ command: args });
+      if (read === undefined) throw new ProblemError(problem(400, `${line}: run this command in a terminal`));
       const question = await ask(client, read, line);
       if (question !== undefined && (answer === undefined || answer === '')) return question;
       if (question !== undefined && question.name !== '' && answer?.trim() !== question.name)
-        throw new ProblemError(problem(409, `nothing was done: the node's name is ${question.name}`));
-      if (orders.filter(({ state }) => state === 'running').length >= MOST_RUNNING)
-        throw new ProblemError(problem(503, `${MOST_RUNNING} commands are in progress: wait for one to end`));
+        throw new ProblemError(
+          problem(409, `nothing was done: the name you typed does not match ${question.name}`),
+        );
+      if (orders.filter(({ state }) => state === 'running').length >= MAX_RUNNING)
+        throw new ProblemError(
+          problem(503, `${MAX_RUNNING} commands are in progress: wait for one to finish`),
+        );
       const begun = { id: ++last, line, who, state: 'running', order: read, since: clock.wall() } as const;
-      const given = { ...begun, ended: undefined, result: [] };
-      orders = [given, ...orders];
-      void carryOut(given, words);
+      const issued = { ...begun, ended: undefined, result: [] };
+      orders = [issued, ...orders];
+      void execute(issued, args);
       changed();
       return undefined;
     },
@@ -82,8 +87,11 @@ export function createDesk(client: ControlClient, clock: Clock, changed: () => v
       orders = orders.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
       return orders.map(({ id, line, who, state, result, order: what, since }) => {
         const subject = subjectOf(what);
-        const news = events.findLast((event) => event.service === subject || event.node === subject);
-        const text = state === 'running' && news !== undefined && news.at >= since ? [news.message] : result;
+        const latestEvent = events.findLast((event) => event.service === subject || event.node === subject);
+        const text =
+          state === 'running' && latestEvent !== undefined && latestEvent.at >= since
+            ? [latestEvent.message]
+            : result;
         return { id, line, who, state, text };
       });
     },
@@ -98,7 +106,7 @@ async function ask(client: ControlClient, read: Order, line: string): Promise<Qu
   return { text: useDataWarning(message), name: node };
 }
 
-/** Rejects with ControlError when there is no answer. */
+/** Rejects with ControlError if picketd does not respond. */
 async function order(client: ControlClient, read: Order, who: string): Promise<CommandResult> {
   switch (read.kind) {
     case 'service':
@@ -116,7 +124,7 @@ async function order(client: ControlClient, read: Order, who: string): Promise<C
   }
 }
 
-/** Service or node that the command is about. */
+/** Returns the service or node that the command applies to. */
 function subjectOf(read: Order): string {
   switch (read.kind) {
     case 'service':

@@ -1,6 +1,6 @@
 /**
- * What is asked before a command: the same as at a terminal where that asks, in the same words. Where it does not, what
- * interrupts a service is asked about all the same: a click is made faster than a line is typed. Pure.
+ * Confirmation prompts for commands. They are the same as on the command line. Commands that interrupt a service also
+ * require confirmation here, because a click is easier to make by mistake than a typed command.
  */
 
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
@@ -11,11 +11,11 @@ import type { Order } from '#src/views/web/orders.ts';
 
 export interface Question {
   readonly text: string;
-  /** Name that has to be typed; empty where a click will do. */
+  /** The name that must be typed; empty if a click is enough. */
   readonly name: string;
 }
 
-/** Undefined where nothing is asked. `line`: the order as typed. */
+/** Returns undefined if no confirmation is needed. `line` is the command line. */
 export function questionFor(
   order: Exclude<Order, { kind: 'use-data' }>,
   line: string,
@@ -48,14 +48,14 @@ function aboutService(
   const from = owner === null ? '' : ` on ${owner}`;
   switch (verb) {
     case 'disable':
-      return `${service} is stopped${from}, and stays down until it is enabled.`;
+      return `${service} will be stopped${from} and will stay down until it is enabled.`;
     case 'stop':
-      return `${service} is stopped${from}, until the cluster changes (a node joins or dies).`;
+      return `${service} will be stopped${from} until the cluster membership changes (a node joins or fails).`;
     case 'restart':
-      return `${service} is stopped${from}, and started there again.`;
+      return `${service} will be stopped${from} and restarted on the same node.`;
     case 'relocate':
-      return `${service} is stopped${from}, and started on ${node ?? 'another node'}.`;
-    // They stop nothing that runs.
+      return `${service} will be stopped${from} and started on ${node ?? 'another node'}.`;
+    // These commands do not stop anything that is running.
     case 'enable':
     case 'migrate':
     case 'convalesce':
@@ -67,16 +67,16 @@ function aboutService(
 
 function aboutCluster({ command }: Extract<Order, { kind: 'restrict' }>, status: StatusDocument): string {
   const { verb, node = '', stop } = command;
-  const rest = stop === true ? ' What no other node can take is stopped.' : '';
+  const rest = stop === true ? ' Services that no other node can run will be stopped.' : '';
   switch (verb) {
     case 'standby':
-      return `Everything moves away from ${node}, and nothing is placed there until it is online again.${rest} ${atStake(status, node)}`;
+      return `All services will move away from ${node}, and none will be placed there until it is online again.${rest} ${atStake(status, node)}`;
     case 'reboot':
-      return `Everything moves away from ${node}; then its host reboots, and takes services again when it has booted.${rest} ${atStake(status, node)}`;
+      return `All services will move away from ${node}. The host will then reboot and accept services again.${rest} ${atStake(status, node)}`;
     case 'lock':
-      return 'Nothing new is started until the lock ends; stops, checks and restarts in place go on.';
+      return 'No new services will start until the cluster is unlocked. Stops, monitoring and restarts in place continue.';
     case 'maintenance-on':
-      return 'All services are left alone: no monitoring, no recovery, no moves, no starts, no stops, until maintenance ends.';
+      return 'All services will be unmanaged until maintenance ends. They will not be monitored, recovered, moved, started or stopped.';
     case 'online':
     case 'unlock':
     case 'maintenance-off':

@@ -1,60 +1,60 @@
-/** The way to picket-web: opens a session with the link's token, then hears what changes. Comes back by itself. */
+/** The connection to picket-web. Opens a session with the link's token, streams updates, and reconnects automatically. */
 
 /** @import { Live, SessionView } from '../../../views/web/model.ts' */
 
 /**
  * @typedef {{ now(): number, after(delay: number, fn: () => void): () => void }} Clock
- * @typedef {object} Ears
+ * @typedef {object} Handlers
  * @property {(live: Live) => void} live
  * @property {(now: boolean) => void} connected
  * @property {(session: SessionView) => void} session
  * @property {(why: string) => void} noLink
  */
 
-const AGAIN_MS = 2_000;
-/** Longer than any pause between two answers. */
+const RETRY_MS = 2_000;
+/** Longer than any interval between two updates. */
 const SILENCE_MS = 30_000;
 
-/** @param {Clock} clock @param {Ears} ears */
-export function createConnection(clock, ears) {
+/** @param {Clock} clock @param {Handlers} handlers */
+export function createConnection(clock, handlers) {
   /** @type {EventSource | undefined} */
   let source;
   let cancel = () => {};
 
-  /** @param {string} token Of the link; empty where there is a cookie already. */
+  /** @param {string} token The link's token; empty if the cookie is already set. */
   async function begin(token) {
     source?.close();
     cancel();
     const asked = await ask('/session', token === '' ? undefined : { token }).catch(() => undefined);
-    if (asked === undefined) return again(token);
-    if (asked.status === 401) return ears.noLink(asked.body.detail);
-    if (asked.status !== 200) return again(token);
-    ears.session(asked.body);
+    if (asked === undefined) return retry(token);
+    if (asked.status === 401) return handlers.noLink(asked.body.detail);
+    if (asked.status !== 200) return retry(token);
+    handlers.session(asked.body);
     listen();
   }
 
   /** @param {string} token */
-  function again(token) {
-    ears.connected(false);
-    cancel = clock.after(AGAIN_MS, () => void begin(token));
+  function retry(token) {
+    handlers.connected(false);
+    cancel = clock.after(RETRY_MS, () => void begin(token));
   }
 
   function listen() {
     source = new EventSource('/live');
     const lost = () => {
       source?.close();
-      again('');
+      retry('');
     };
     const alive = () => {
       cancel();
       cancel = clock.after(SILENCE_MS, lost);
     };
-    source.onopen = () => ears.connected(true);
+    source.onopen = () => handlers.connected(true);
     source.onmessage = ({ data }) => {
       alive();
-      ears.live(JSON.parse(data));
+      handlers.live(JSON.parse(data));
     };
-    // Whether the link has expired or picket-web is away shows when the session is asked for again.
+    // Reopening the session reveals whether the link has expired or picket-web is down.
     source.onerror = lost;
     alive();
   }
@@ -63,7 +63,7 @@ export function createConnection(clock, ears) {
 }
 
 /**
- * Rejects when nobody answers. With a body it is a POST.
+ * Sends a GET request, or a POST if there is a body. Rejects if the server does not respond.
  *
  * @param {string} path
  * @param {object} [body]

@@ -1,4 +1,4 @@
-/** Gives commands, and asks first what the server wants to be sure of. */
+/** Sends commands, and shows a confirmation dialog when the server requires one. */
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 
@@ -17,23 +17,23 @@ export function createDesk(session) {
   async function give(command, answer) {
     const body = answer === undefined ? { words: command.words } : { words: command.words, answer };
     const answered = await ask('/orders', body).catch(() => undefined);
-    if (answered === undefined) return tell(command, 'picket-web does not answer: try again when it does');
-    if (answered.status !== 200) return tell(command, answered.body.detail);
+    if (answered === undefined) return showMessage(command, 'picket-web is not responding; try again later');
+    if (answered.status !== 200) return showMessage(command, answered.body.detail);
     const { question } = answered.body;
-    // What comes of it stands on the page.
+    // The result appears on the page.
     if (question === null) for (const open of document.querySelectorAll('dialog')) open.close();
-    else put(command, question.text, question.name);
+    else showQuestion(command, question.text, question.name);
   }
 
   /** @param {Line} command @param {string} text @param {string} name */
-  function put(command, text, name) {
+  function showQuestion(command, text, name) {
     const input =
       name === ''
         ? null
         : h(
             'label',
             null,
-            "Type the node's name to go on",
+            "Type the node's name to continue",
             h('input', {
               key: 'name',
               name: 'answer',
@@ -47,12 +47,12 @@ export function createDesk(session) {
   }
 
   /** @param {Line} command @param {string} text */
-  function tell(command, text) {
+  function showMessage(command, text) {
     show(command, text, undefined, '');
   }
 
   /**
-   * `input`: undefined where there is nothing to go on with.
+   * `input` is undefined if the dialog only shows a message.
    *
    * @param {Line} command
    * @param {string} text
@@ -82,7 +82,7 @@ export function createDesk(session) {
             { type: 'button', onclick: () => dialog.close() },
             input === undefined ? 'Close' : 'Cancel',
           ),
-          input === undefined ? null : h('button', { type: 'submit', class: `go ${kind}` }, 'Go on'),
+          input === undefined ? null : h('button', { type: 'submit', class: `go ${kind}` }, 'Continue'),
         ),
       ),
     );

@@ -1,6 +1,6 @@
 /**
- * Draws a tree of elements, and changes only what differs from the last one: what has the focus keeps it, and a screen reader
- * hears of nothing that stayed. Text is always text.
+ * Renders an element tree, changing only what differs from the previous one. Focus is preserved, and screen readers do
+ * not announce unchanged content. Text is never parsed as HTML.
  */
 
 /**
@@ -10,7 +10,7 @@
  */
 
 /**
- * `props`: attributes, and handlers such as `onclick`. With a `key` an element stays the same wherever it moves.
+ * `props` holds attributes and handlers such as `onclick`. An element with a `key` keeps its identity when it moves.
  *
  * @param {string} tag
  * @param {Record<string, unknown> | null} [props]
@@ -30,7 +30,7 @@ function flat(children) {
   });
 }
 
-/** Keys of the elements that were drawn here. @type {WeakMap<Node, string>} */
+/** Keys of the rendered elements. @type {WeakMap<Node, string>} */
 const keys = new WeakMap();
 
 /**
@@ -59,7 +59,7 @@ export function draw(parent, ...children) {
 }
 
 /**
- * A node of before for this part, which nobody else gets then.
+ * Finds an existing DOM node for this part and removes it from the pool.
  *
  * @param {Part} part
  * @param {Map<string, Node>} keyed
@@ -99,7 +99,7 @@ function update(element, { props, children }) {
   if (!('onclick' in props)) element.onclick = null;
   const names = new Set(wanted.map(([name]) => name));
   for (const { name } of [...element.attributes]) {
-    // What a person has opened stays open.
+    // An element that the user has expanded stays open.
     if (!names.has(name) && name !== 'open' && name !== 'style') element.removeAttribute(name);
   }
   draw(element, ...children);

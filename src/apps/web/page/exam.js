@@ -1,4 +1,4 @@
-/** `picket doctor` by a click: goes through all nodes, and tells what is wrong and what helps. */
+/** Runs `picket doctor` on request: checks all nodes, and shows the problems and their remedies. */
 import { ask } from './connection.js';
 import { h } from './dom.js';
 import { tablePart } from './tables.js';
@@ -7,24 +7,25 @@ import { wordsPart } from './words.js';
 /** @import { ExamView, WhatIfView } from '../../../views/web/model.ts' */
 /** @import { Desk } from './desk.js' */
 
-/** The last answer, or why there is none. @type {ExamView | string | undefined} */
+/** The latest result, or an error message. @type {ExamView | string | undefined} */
 let exam;
-let isLooking = false;
+let isChecking = false;
 
-/** @param {Desk} desk @param {() => void} show Draws the page again. */
+/** @param {Desk} desk @param {() => void} show Redraws the page. */
 export function examPart(desk, show) {
-  const look = async () => {
-    isLooking = true;
+  const runChecks = async () => {
+    isChecking = true;
     show();
     const answered = await ask('/exam', {}).catch(() => undefined);
-    exam = answered?.status === 200 ? answered.body : (answered?.body.detail ?? 'picket-web does not answer');
-    isLooking = false;
+    exam =
+      answered?.status === 200 ? answered.body : (answered?.body.detail ?? 'picket-web is not responding');
+    isChecking = false;
     show();
   };
   return h(
     'section',
     { key: 'exam' },
-    h('h2', null, 'Check-up'),
+    h('h2', null, 'Health check'),
     typeof exam === 'string' && h('p', { class: 'bad' }, exam),
     typeof exam === 'object' && foundPart(exam, desk),
     desk.may()
@@ -33,52 +34,55 @@ export function examPart(desk, show) {
           null,
           h(
             'button',
-            { disabled: isLooking, onclick: look },
-            isLooking ? 'Looking at all nodes ...' : 'Go through all nodes',
+            { disabled: isChecking, onclick: runChecks },
+            isChecking ? 'Checking all nodes ...' : 'Run checks',
           ),
         )
-      : h('p', { class: 'dim' }, 'At a terminal: picket doctor'),
+      : h('p', { class: 'dim' }, 'In a terminal, run: picket doctor'),
   );
 }
 
-/** What every single failure would do. @type {WhatIfView | string | undefined} */
-let played;
-let isPlaying = false;
+/** The simulated outcome of each single failure. @type {WhatIfView | string | undefined} */
+let simulation;
+let isSimulating = false;
 
-/** `picket simulate --all` by a click. @param {Desk} desk @param {() => void} show */
+/** Runs `picket simulate --all` on request. @param {Desk} desk @param {() => void} show */
 export function whatIfPart(desk, show) {
-  const play = async () => {
-    isPlaying = true;
+  const simulate = async () => {
+    isSimulating = true;
     show();
     const answered = await ask('/what-if', {}).catch(() => undefined);
-    played =
-      answered?.status === 200 ? answered.body : (answered?.body.detail ?? 'picket-web does not answer');
-    isPlaying = false;
+    simulation =
+      answered?.status === 200 ? answered.body : (answered?.body.detail ?? 'picket-web is not responding');
+    isSimulating = false;
     show();
   };
   return h(
     'section',
     { key: 'what-if', class: 'wide' },
     h('h2', null, 'What if'),
-    typeof played === 'string' && h('p', { class: 'bad' }, played),
-    typeof played === 'object' && [h('p', null, played.title), tablePart(played.table, 'Nothing can fail.')],
+    typeof simulation === 'string' && h('p', { class: 'bad' }, simulation),
+    typeof simulation === 'object' && [
+      h('p', null, simulation.title),
+      tablePart(simulation.table, 'No failures to simulate.'),
+    ],
     desk.may()
       ? h(
           'p',
           null,
           h(
             'button',
-            { disabled: isPlaying, onclick: play },
-            isPlaying ? 'Playing each failure, up to some minutes ...' : 'Play each failure',
+            { disabled: isSimulating, onclick: simulate },
+            isSimulating ? 'Simulating failures; this may take a few minutes ...' : 'Simulate failures',
           ),
           ' ',
-          h('span', { class: 'dim' }, 'Nothing real is touched.'),
+          h('span', { class: 'dim' }, 'The real cluster is not affected.'),
         )
-      : h('p', { class: 'dim' }, 'At a terminal: picket simulate --all'),
+      : h('p', { class: 'dim' }, 'In a terminal, run: picket simulate --all'),
   );
 }
 
-/** How DRBD is on each node, as far as that was looked at. */
+/** The DRBD state on each node, as of the latest health check. */
 export function drbdPart() {
   return typeof exam === 'object' && exam.drbd.rows.length > 0
     ? [h('p', { class: 'dim' }, `DRBD at ${exam.clock}:`), tablePart(exam.drbd, '')]
@@ -88,7 +92,11 @@ export function drbdPart() {
 /** @param {ExamView} found @param {Desk} desk */
 function foundPart({ clock, findings, well }, desk) {
   return [
-    h('p', { class: 'dim' }, `${findings.length === 0 ? 'Nothing is wrong' : 'Found'} at ${clock}:`),
+    h(
+      'p',
+      { class: 'dim' },
+      `${findings.length === 0 ? 'No problems found' : 'Problems found'} at ${clock}:`,
+    ),
     h(
       'ul',
       { class: 'findings' },

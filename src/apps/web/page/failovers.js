@@ -1,25 +1,25 @@
-/** Each failover as a line of time: how long it took to notice, to wait, to fence, to start. */
+/** Shows each failover as a timeline: detection, fence delay, fencing, and service start. */
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 
 /** @import { EventView, FailoverView, Span } from '../../../views/web/model.ts' */
 
-/** Stories that were opened, by the failover's id. @type {Map<string, readonly EventView[]>} */
-const stories = new Map();
+/** Events of the failovers that were expanded, by failover ID. @type {Map<string, readonly EventView[]>} */
+const eventsByFailover = new Map();
 
-/** `areEarlier`: the last one stands by itself. @param {readonly FailoverView[]} failovers @param {boolean} areEarlier */
+/** `areEarlier`: the latest is shown separately. @param {readonly FailoverView[]} failovers @param {boolean} areEarlier */
 export function failoversPart(failovers, areEarlier) {
   return h(
     'section',
     { key: 'failovers', class: 'failovers' },
     h('h2', null, areEarlier ? 'Earlier failovers' : 'Failovers'),
     failovers.length === 0
-      ? h('p', { class: 'dim' }, 'None that this node knows of.')
+      ? h('p', { class: 'dim' }, 'None recorded on this node.')
       : failovers.map((one) => failoverPart(one)),
   );
 }
 
-/** The last one by itself, while its node is away. @param {readonly FailoverView[]} failovers */
+/** The latest failover, shown separately while its node is down. @param {readonly FailoverView[]} failovers */
 export function failoverLine([last]) {
   return last === undefined
     ? null
@@ -59,36 +59,36 @@ function failoverPart(failover) {
       'details',
       {
         ontoggle: /** @param {Event} event */ (event) =>
-          void tellStory(/** @type {HTMLDetailsElement} */ (event.currentTarget), id),
+          void loadEvents(/** @type {HTMLDetailsElement} */ (event.currentTarget), id),
       },
       h('summary', null, 'What happened'),
-      h('div', { key: 'story' }, storyPart(id)),
+      h('div', { key: 'story' }, failoverEventsPart(id)),
     ),
   );
 }
 
 /** @param {Span} span @param {number} all */
 function spanPart({ name, ms, text }, all) {
-  // Each has the width of its words, and its share of the rest.
+  // Each segment is as wide as its label, plus a proportional share of the remaining space.
   const style = { flexGrow: all === 0 ? 1 : ms / all };
   return h('span', { key: name, class: name, style, title: text }, text);
 }
 
 /** @param {HTMLDetailsElement} details @param {string} id */
-async function tellStory(details, id) {
+async function loadEvents(details, id) {
   if (!details.open) return;
   const answered = await ask(`/story?id=${encodeURIComponent(id)}`).catch(() => undefined);
-  if (answered?.status === 200) stories.set(id, answered.body.events);
+  if (answered?.status === 200) eventsByFailover.set(id, answered.body.events);
   const place = details.lastElementChild;
-  if (place !== null) draw(place, storyPart(id));
+  if (place !== null) draw(place, failoverEventsPart(id));
 }
 
 /** @param {string} id */
-function storyPart(id) {
-  const events = stories.get(id);
+function failoverEventsPart(id) {
+  const events = eventsByFailover.get(id);
   if (events === undefined) return null;
   return events.length === 0
-    ? h('p', { class: 'dim' }, 'This node has kept no events of it.')
+    ? h('p', { class: 'dim' }, 'This node has no events for this failover.')
     : eventRows(events);
 }
 

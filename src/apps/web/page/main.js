@@ -1,4 +1,4 @@
-/** Begins the page: the only file here that knows the browser's clock and its address bar. */
+/** The page's entry point, and the only file that uses the browser's clock and address bar. */
 import { createConnection } from './connection.js';
 import { createDesk } from './desk.js';
 import { draw } from './dom.js';
@@ -25,7 +25,7 @@ const icon = /** @type {HTMLLinkElement} */ (document.getElementById('icon'));
 let live;
 /** @type {SessionView | undefined} */
 let session;
-/** False once a try has failed, not while the first one is under way. */
+/** Becomes false when a connection attempt fails. It is true during the first attempt. */
 let connected = true;
 
 const desk = createDesk(() => session);
@@ -35,7 +35,7 @@ function show() {
   if (session === undefined) return;
   const title = live?.view?.cluster ?? 'Picket';
   const tone = !connected || live?.problem ? 'plain' : (live?.view?.tone ?? 'plain');
-  const verdict = connected ? (live?.problem ? 'no answer' : (live?.view?.verdict ?? '')) : 'no connection';
+  const verdict = connected ? (live?.problem ? 'no response' : (live?.view?.verdict ?? '')) : 'no connection';
   document.title = verdict === 'OK' || verdict === '' ? title : `${verdict}: ${title}`;
   if (!icon.href.endsWith(`/${tone}.svg`)) icon.href = `/${tone}.svg`;
   const open = { desk, session, about: panel.open, show };
@@ -65,7 +65,7 @@ const connection = createConnection(clock, {
   },
 });
 
-/** The token of a link leaves the address bar, and the browser's history, before anything else happens. */
+/** Removes the link's token from the address bar and the browser history before anything else happens. */
 function takeToken() {
   const token = location.hash.slice(1);
   if (token !== '') history.replaceState(null, '', location.pathname);

@@ -1,15 +1,15 @@
-/** The nodes side by side, each with its links and with the services on it. */
+/** Shows the nodes side by side, each with its links and services. */
 import { h } from './dom.js';
 
 /** @import { NodeView, PageView, ServiceView } from '../../../views/web/model.ts' */
 /** @import { Open } from './page.js' */
 
-/** Length of a reason that fits beside other services. */
+/** A shorter reason fits on one row with other services. */
 const SHORT = 20;
 
 /** @param {PageView} view @param {Open} open */
 export function nodesPart({ nodes, services }, open) {
-  const homeless = services.filter(({ node }) => !nodes.some(({ name }) => name === node));
+  const unplaced = services.filter(({ node }) => !nodes.some(({ name }) => name === node));
   return [
     h(
       'section',
@@ -22,20 +22,20 @@ export function nodesPart({ nodes, services }, open) {
         ),
       ),
     ),
-    homeless.length === 0
+    unplaced.length === 0
       ? null
       : h(
           'section',
           { class: 'sheet', key: 'homeless' },
-          h('h2', null, 'On no node'),
-          servicesPart(homeless, open),
+          h('h2', null, 'Not running'),
+          servicesPart(unplaced, open),
         ),
   ];
 }
 
 /** @param {NodeView} node @param {readonly ServiceView[]} services @param {Open} open */
 function nodePart({ name, local, tone, state, since, why, links, fencing }, services, open) {
-  // Of one that was fenced, or has left, nothing else is expected.
+  // Links are expected to be down on a node that was fenced or has left.
   const isAway = tone === 'dim';
   return h(
     'article',

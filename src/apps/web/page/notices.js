@@ -1,4 +1,4 @@
-/** What stands in the place of the page, or above it, when there is nothing new to show. */
+/** Notices that replace the page, or appear above it, when no current data is available. */
 import { h } from './dom.js';
 
 /** @import { Live } from '../../../views/web/model.ts' */
@@ -11,7 +11,7 @@ export function noLink(why) {
     h('h1', null, 'Picket'),
     h('p', null, why),
     h('pre', null, 'picket web'),
-    h('p', null, 'For looking only: ', h('code', null, 'picket web --look')),
+    h('p', null, 'For read-only access: ', h('code', null, 'picket web --look')),
   );
 }
 
@@ -23,18 +23,18 @@ export function gone(live) {
     'div',
     { class: 'banner bad', key: 'gone' },
     h('strong', null, `No connection to ${node === undefined ? 'picket-web' : `picket-web on ${node}`}.`),
-    ' The page goes on by itself when it is back. ',
-    others.length === 0 ? '' : `${others.join(', ')} may know more: type picket web there.`,
+    ' The page will reconnect automatically. ',
+    others.length === 0 ? '' : `For the current status, try running picket web on ${others.join(', ')}.`,
     askTheHost(),
   );
 }
 
-/** Only root sees the files and the disk that keep picketd from starting. */
+/** Only root can inspect the files and the disk that may prevent picketd from starting. */
 export function askTheHost() {
   return h(
     'p',
     null,
-    'What keeps picketd from starting, such as a full disk or its key file, root is told on that host by ',
+    'To find out why picketd does not start, such as a full disk or a bad key file, run this as root on that host: ',
     h('code', null, 'picket status'),
   );
 }

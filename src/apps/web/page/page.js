@@ -1,4 +1,4 @@
-/** The whole page from top to bottom: what is wrong and what helps, what runs where, then what has been. */
+/** The page layout, from top to bottom: problems and remedies, nodes and services, then history. */
 import { h } from './dom.js';
 import { drbdPart, examPart, whatIfPart } from './exam.js';
 import { failoverLine, failoversPart } from './failovers.js';
@@ -26,11 +26,11 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
           h(
             'p',
             null,
-            'The page goes on by itself when picketd answers again.',
-            view === null ? '' : ` What follows is from ${view.clock}.`,
+            'The page will update automatically when picketd responds again.',
+            view === null ? '' : ` The data below is from ${view.clock}.`,
           ),
         );
-  if (view === null) return [silent ?? h('p', { class: 'message' }, 'Asking picketd ...')];
+  if (view === null) return [silent ?? h('p', { class: 'message' }, 'Connecting to picketd ...')];
   const isOld = !connected || problem !== null;
   return [
     header(view, open),
@@ -60,8 +60,8 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
         ),
         clusterPart(view, open),
         examPart(open.desk, open.show),
-        h('section', { key: 'fencing' }, h('h2', null, 'Fencing'), tablePart(view.fencing, 'Not known.')),
-        h('section', { key: 'fences' }, h('h2', null, 'Last fences'), tablePart(view.fences, 'None.')),
+        h('section', { key: 'fencing' }, h('h2', null, 'Fencing'), tablePart(view.fencing, 'Unknown.')),
+        h('section', { key: 'fences' }, h('h2', null, 'Recent fences'), tablePart(view.fences, 'None.')),
         whatIfPart(open.desk, open.show),
         eventsPart(events),
       ),
@@ -72,16 +72,16 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
 /** @param {PageView} view @param {Open} open */
 function header(view, { desk, session }) {
   const { cluster, node, clock } = view;
-  const right = desk.may() ? '' : `, for looking only until ${session.until}`;
+  const right = desk.may() ? '' : `, read-only access until ${session.until}`;
   return h(
     'header',
     { key: 'header' },
     h('h1', null, cluster),
-    h('p', { class: 'dim' }, `seen by ${node} at ${clock}${right}`),
+    h('p', { class: 'dim' }, `reported by ${node} at ${clock}${right}`),
   );
 }
 
-/** The cluster as a whole. @param {PageView} view @param {Open} open */
+/** Cluster-wide information and actions. @param {PageView} view @param {Open} open */
 function clusterPart({ about, locked, maintenance }, { desk }) {
   /** @param {string} label @param {string[]} words */
   const button = (label, ...words) =>
@@ -95,7 +95,7 @@ function clusterPart({ about, locked, maintenance }, { desk }) {
       h(
         'div',
         { class: 'buttons' },
-        locked ? button('End lock', 'picket', 'unlock') : button('Lock', 'picket', 'lock'),
+        locked ? button('Unlock', 'picket', 'unlock') : button('Lock', 'picket', 'lock'),
         maintenance
           ? button('End maintenance', 'picket', 'maintenance', 'off')
           : button('Maintenance', 'picket', 'maintenance', 'on'),
@@ -114,14 +114,14 @@ function verdict({ tone, verdict: word, reasons }) {
 }
 
 /**
- * What a screen reader says when it changes; without times, which change each second.
+ * The text that a screen reader announces when it changes. Times are omitted because they change every second.
  *
  * @param {Live | undefined} live
  * @param {boolean} connected
  */
 export function spokenOf(live, connected) {
   if (!connected) return 'No connection';
-  if (live?.problem) return 'picketd does not answer';
+  if (live?.problem) return 'picketd is not responding';
   if (!live?.view) return '';
   return `${live.view.verdict}: ${live.view.reasons[0] ?? ''}`.replaceAll(/ \([^)]*\)|\d\d:\d\d:\d\d/g, '');
 }

@@ -1,4 +1,4 @@
-/** One service or node, when it is clicked: why it is as it is, what can be done, where it could run. */
+/** The details panel of a service or node: the reason for its state, the available actions, and the eligible nodes. */
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
 import { wordsPart } from './words.js';
@@ -10,21 +10,21 @@ import { wordsPart } from './words.js';
 export function createPanel(desk) {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('panel'));
   let name = '';
-  /** What the page says of it: another answer is worth asking for only when that has changed. */
+  /** The state that the page shows for it. The details are reloaded only when this changes. */
   let known = '';
 
   dialog.addEventListener('click', (event) => {
     if (event.target === dialog) dialog.close();
   });
 
-  async function look() {
+  async function load() {
     const asked = name;
     const answered = await ask(`/about?name=${encodeURIComponent(asked)}`).catch(() => undefined);
     if (asked !== name) return;
     const close = () => dialog.close();
     if (answered?.status === 200) draw(dialog, aboutPart(answered.body, desk, close));
     else
-      draw(dialog, title(name, close), h('p', null, answered?.body.detail ?? 'picket-web does not answer'));
+      draw(dialog, title(name, close), h('p', null, answered?.body.detail ?? 'picket-web is not responding'));
   }
 
   return {
@@ -34,10 +34,10 @@ export function createPanel(desk) {
       draw(
         dialog,
         title(name, () => dialog.close()),
-        h('p', { class: 'dim' }, 'Asking ...'),
+        h('p', { class: 'dim' }, 'Loading ...'),
       );
       if (!dialog.open) dialog.showModal();
-      void look();
+      void load();
     },
     /** @param {Live} live */
     refresh({ view }) {
@@ -45,9 +45,9 @@ export function createPanel(desk) {
         view?.services.find(({ id }) => id === name)?.state,
         view?.nodes.find((node) => node.name === name)?.state,
       ]);
-      const isNews = now !== known;
+      const hasChanged = now !== known;
       known = now;
-      if (dialog.open && isNews) void look();
+      if (dialog.open && hasChanged) void load();
     },
   };
 }
@@ -85,7 +85,7 @@ function aboutPart({ name, is, because, next, known, rules, places, choices }, d
         ),
       ),
     places.length > 0 && [
-      h('h3', null, 'Where it could run'),
+      h('h3', null, 'Eligible nodes'),
       rules.map((rule) => h('p', { class: 'dim' }, rule)),
       h(
         'table',
@@ -106,7 +106,7 @@ function aboutPart({ name, is, because, next, known, rules, places, choices }, d
       ),
     ],
     known.length > 0 && [
-      h('h3', null, 'Known'),
+      h('h3', null, 'History'),
       h(
         'table',
         { class: 'events' },

@@ -1,4 +1,4 @@
-/** Tables as `picket status --all` prints them, disks that are not well, and the last events. */
+/** The tables of `picket status --all`, degraded disks, and recent events. */
 import { h } from './dom.js';
 import { eventRows } from './failovers.js';
 

@@ -1,4 +1,4 @@
-/** What is wrong or waited for, each cause with what helps; and the commands that were given here. */
+/** Shows problems and waits with their remedies, and the commands issued from this page. */
 import { h } from './dom.js';
 import { wordsPart } from './words.js';
 
@@ -10,7 +10,7 @@ export function troublesPart(troubles, desk) {
   if (troubles.length === 0) return null;
   return h(
     'section',
-    { key: 'troubles', 'aria-label': 'What is wrong or waited for' },
+    { key: 'troubles', 'aria-label': 'Problems and waits' },
     h(
       'ul',
       { class: 'troubles' },
@@ -26,7 +26,7 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
     'li',
     { key, class: tone },
     h('p', null, whatPart(what, desk)),
-    also === '' ? null : h('p', null, `The same for ${also}`),
+    also === '' ? null : h('p', null, `Also affects ${also}`),
     times.some((time) => time !== '') &&
       h('p', { class: 'dim' }, times.filter((time) => time !== '').join(' · ')),
     ways.length === 0
@@ -41,7 +41,7 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
   );
 }
 
-/** The first clause in bold, as three bold lines have no beginning for the eye. @param {Words} words @param {Desk} desk */
+/** Only the first clause is bold, which is easier to scan than three bold lines. @param {Words} words @param {Desk} desk */
 function whatPart([first = '', ...rest], desk) {
   if (typeof first !== 'string') return wordsPart([first, ...rest], desk);
   const end = first.search(/[;.] |$/);

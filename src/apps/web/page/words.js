@@ -1,4 +1,4 @@
-/** Texts with commands in them: one that the page can give is a button, any other is copied by a click. */
+/** Renders text that contains commands. A click runs a command if the page supports it, and copies it otherwise. */
 import { h } from './dom.js';
 
 /** @import { Command, Words } from '../../../views/web/model.ts' */
@@ -15,18 +15,18 @@ function commandPart(command, desk) {
   if (given && desk.may()) {
     return h(
       'button',
-      { class: 'command', title: 'Do it from here', onclick: () => desk.give(command) },
+      { class: 'command', title: 'Run this command', onclick: () => desk.give(command) },
       line,
     );
   }
-  const where = on === undefined ? 'at a terminal' : `at a terminal of ${on}`;
+  const where = on === undefined ? 'in a terminal' : `in a terminal on ${on}`;
   const copy = /** @param {MouseEvent} event */ (event) => {
     const button = /** @type {HTMLElement} */ (event.currentTarget);
     void navigator.clipboard?.writeText(line).then(() => button.setAttribute('data-copied', ''));
   };
   return h(
     'button',
-    { class: 'command copied', title: `To be typed ${where}: a click copies it`, onclick: copy },
+    { class: 'command copied', title: `Click to copy, then run it ${where}`, onclick: copy },
     line,
   );
 }
