@@ -1,7 +1,7 @@
 /**
- * The fence agents that this node runs, as coordinator or for one: none of them outlives its view. A node says what it
- * runs for a new view only after its agents of the old one are gone, so that no late command hits a node that has come
- * back.
+ * Tracks the fence agents that this node runs, as coordinator or as helper, so that none outlives its view. A node
+ * reports its services for a new view only after the agents of the old view have exited. Otherwise a late command
+ * could power off a node that has rejoined.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -11,16 +11,16 @@ import { confirmedCommands } from './confirmed-commands.ts';
 import { createFenceHelper, type FenceHelper, type FenceHelperDeps } from './helper.ts';
 
 export interface FenceAgentRuns extends Pick<FenceHelper, 'answer' | 'follow'> {
-  /** Resolves when no fence agent of an earlier view runs any more. */
+  /** Resolves when all fence agents of earlier views have exited. */
   readonly agentsGone: Promise<void>;
   /**
-   * To be awaited before this node answers for a new view. Undefined when there is nothing to wait for. Bounded: an
-   * agent that can't be killed (it hangs in the kernel) must not keep this node from any view.
+   * Must be awaited before this node reports for a new view. Undefined if there is nothing to wait for. The wait is
+   * bounded, because an agent that hangs in the kernel must not keep this node out of every view.
    */
   quiet(): Promise<void> | undefined;
   /** Awaits quiet(), then returns the result of `say`. */
-  afterAgents<T>(say: () => T): Promise<T>;
-  /** Ends the view's agents. `stopped` resolves when those that this node ran as coordinator are gone. */
+  afterAgents<T>(report: () => T): Promise<T>;
+  /** Stops the agents of the view. `stopped` resolves when the agents that this node ran as coordinator exit. */
   viewEnded(stopped: Promise<void> | undefined): void;
 }
 
@@ -41,10 +41,10 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
 
   function quiet(): Promise<void> | undefined {
     if (ending === 0) return undefined;
-    // Less than a deadtime: after that the member that waits for the answer counts this node as silent.
+    // The wait is shorter than the deadtime, after which the proposer treats this node as unresponsive.
     const bound = new AbortController();
-    const patience = pause(deps.clock, deps.deadtime() / 2, bound.signal);
-    return Promise.race([agentsGone, patience]).then(() => bound.abort());
+    const timeout = pause(deps.clock, deps.deadtime() / 2, bound.signal);
+    return Promise.race([agentsGone, timeout]).then(() => bound.abort());
   }
 
   return {
@@ -54,9 +54,9 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
       return agentsGone;
     },
     quiet,
-    async afterAgents(say) {
+    async afterAgents(report) {
       await quiet();
-      return say();
+      return report();
     },
     viewEnded(stopped) {
       ending += 1;
@@ -68,7 +68,7 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
   };
 }
 
-/** The fence agents of a node: its helper's agents run only while the node is sure of itself. */
+/** Creates the tracker for a node. The helper's agents run only after the stall check has passed. */
 export function fenceAgentRunsOf({
   node,
   config,

@@ -1,24 +1,24 @@
 /**
- * A lost node that the coordinator of this member's view is fencing: nobody follows its proposals meanwhile. If two
- * nodes that do not hear each other could take turns with a third one, each would have the other shot. Pure.
+ * Identifies a lost node that the coordinator is fencing, so that members ignore its proposals. Otherwise two nodes
+ * that cannot reach each other could form views with a third node in alternation, and each would fence the other.
  */
 
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** Whether a command may be on its way to the node's fence device: neither held back nor between two rounds. */
+/** Whether a fence command may be in flight: the fence is neither delayed nor between two rounds. */
 export function isBeingFenced(ledger: Ledger, node: NodeId): boolean {
   return currentFence(ledger, node)?.state === 'running';
 }
 
-/** Whether the node's watchdog is to reset it: a view with the node would keep it alive. */
+/** Whether the cluster is waiting for the node's watchdog to reset it. A view with the node would keep it alive. */
 export function isAwaitingTimeout(ledger: Ledger, node: NodeId): boolean {
   const fence = currentFence(ledger, node);
   return fence?.state === 'waiting' && fence.method === 'self';
 }
 
-/** The latest fence of a node that is lost. */
+/** The latest fence of a lost node. */
 export function currentFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
   if (nodeRecord(ledger, node).standing !== 'lost') return undefined;
   return lastFenceOf(ledger, node)?.record;

@@ -1,9 +1,9 @@
-/** Fence agents run, and their results count, only while the coordinator is sure of its view; see StallCheck. */
+/** Runs fence agents and accepts their results only while the coordinator's view is confirmed. See StallCheck. */
 import type { Commands } from '#src/host/ports.ts';
 
 /**
- * The same commands, but each waits for `confirmed` before it begins and before it tells its outcome. When the view is
- * given up meanwhile, the fence has been cancelled before the wait is over, and with it the command or its outcome.
+ * Wraps the commands so that each waits for `confirmed` before it starts and before it returns. If the view is
+ * abandoned during a wait, the fence is canceled first, which also discards the command or its outcome.
  */
 export function confirmedCommands(commands: Commands, confirmed: () => Promise<void> | undefined): Commands {
   return {

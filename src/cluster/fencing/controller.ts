@@ -1,8 +1,8 @@
 /**
- * The coordinator's work on lost nodes during one view: fences each of them and records what came of it.
+ * Fences the lost nodes of one view and records the results. Runs on the coordinator.
  *
- * The attempt is part of the view's ledger, so every member has stored it before the first command goes to a device. A
- * result counts only in the view for which it was begun: when that ends, the jobs are cancelled and their results void.
+ * The attempt is part of the view's ledger, so every member has stored it before the first command is sent to a device.
+ * A result is valid only in the view that started the fence. When that view ends, its jobs and results are discarded.
  *
  * A target that returns is admitted only after every command sent to its devices has completed, because a late power-off
  * would hit a member.
@@ -38,25 +38,25 @@ export interface FenceControllerDeps
   readonly epoch: Epoch;
   readonly forbidden: string | undefined;
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
-  /** Resolves, within a few seconds, when `delay` is known. */
+  /** Resolves within a few seconds, as soon as `delay` is known. */
   readonly ready?: () => Promise<void>;
   readonly delay: (node: NodeId) => Delay;
-  /** Check before the first shot at the node; see FenceRequest. */
+  /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
-  /** Awaited before each further try, when all methods have failed. */
+  /** Awaited before each retry, after all methods have failed. */
   readonly againPermitted: () => Promise<void>;
-  /** Whether the lost node could be a member again, if nobody fenced it. */
+  /** Whether the lost node could rejoin if it were not fenced. */
   readonly returned: (node: NodeId) => boolean;
-  /** The other members of the view, who may try what can't be done from here. */
+  /** The other members of the view, which are asked to fence if this node fails to. */
   readonly helpers: readonly NodeId[];
   readonly askToFence: AskToFence;
   readonly asked: (node: NodeId) => FenceWish | undefined;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
-  /** Whether the host was asked just now, and did not answer. */
+  /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
-  /** Called with the change that records the proof, in the same turn: what follows is stored in the same batch. */
+  /** Called synchronously when the proof is recorded, so that the resulting changes are stored in the same batch. */
   readonly fenced: (node: NodeId, why: string) => void;
-  /** How long a fenced node stays off for the sake of the takeover; not at all, unless given. */
+  /** How long a fenced node stays off so that the takeover can proceed. The default is 0. */
   readonly powerOnAfter?: () => Millis;
   readonly changed: () => void;
 }
@@ -64,27 +64,27 @@ export interface FenceControllerDeps
 export interface FenceController {
   begin(): void;
   lost(): readonly NodeId[];
-  /** Whether a fence command may still hit the node: then it must not be admitted. */
+  /** Whether a fence command may still reach the node, in which case the node must not be admitted. */
   shooting(node: NodeId): boolean;
-  /** ms since the node was confirmed off in this view; undefined when it was not. */
+  /** The time since the node was confirmed off in this view, if it was. */
   offFor(node: NodeId): Millis | undefined;
   job(node: NodeId): FenceJob | undefined;
-  /** Records an operator's confirmation that a node is down: whether that is in force. Undefined where it can't be. */
+  /** Records an operator's confirm-down and resolves with whether it was stored. Undefined if it does not apply. */
   confirmDown(node: NodeId, why: string): Promise<boolean> | undefined;
-  /** Records that the node's watchdog must have reset it, as `evidence` says. False when it is not lost any more. */
+  /** Records that the node's watchdog must have reset it. Resolves with false if the node is no longer lost. */
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
-  /** Records the wait for the node's watchdog; `until` in wall-clock ms. `unanswered`: see FenceRecord. */
+  /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceRecord for `unanswered`. */
   awaitingTimeout(node: NodeId, why: string, until: Millis | null, unanswered: boolean): void;
   reloaded(): void;
-  /** Cancels all fences, as the view has ended. Resolves when no agent runs any more. */
+  /** Cancels all fences because the view has ended. Resolves when all agents have exited. */
   stop(): Promise<void>;
 }
 
 /** States of a job in which a command that was sent to a device may still take effect. */
-const IN_THE_AIR: ReadonlySet<FenceJobState['what']> = new Set([
+const IN_FLIGHT: ReadonlySet<FenceJobState['what']> = new Set([
   ...(['shooting', 'verifying', 'helped', 'backing-off', 'settling'] as const),
 ]);
-const DEADTIMES_TO_COME_IN = 3;
+const DEADTIMES_TO_REJOIN = 3;
 
 interface Run {
   readonly id: string;
@@ -94,7 +94,7 @@ interface Run {
   orderedAt?: Millis | undefined;
 }
 
-/** Whether an operator can say that the node is off. Of one that left, or counts as fenced by time, only DRBD has to know. */
+/** Whether an operator may confirm the node down. If it left or was fenced by timeout, only DRBD needs that. */
 export function mayBeConfirmed({ standing, byTime }: NodeRecord): boolean {
   return standing === 'lost' || standing === 'left' || (standing === 'fenced' && byTime === true);
 }
@@ -107,7 +107,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   /** When each node was confirmed off, monotonic ms. */
   const offAt = new Map<NodeId, Millis>();
   let stopped = false;
-  /** Whether the agents of earlier views are gone. */
+  /** Whether the agents of earlier views have exited. */
   let quiet = false;
   const begun = deps.clock.now();
   const recorded = [...deps.ledger.keys()]
@@ -139,31 +139,32 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   async function begin(node: NodeId): Promise<void> {
     const id = fenceId(deps.epoch.number, node);
     const record = readFence(deps.ledger.get(fenceKey(id))?.value);
-    if (record === undefined) throw new Error(`the view that lost node ${node} has no record of its fence`);
+    if (record === undefined)
+      throw new Error(`node ${node} is lost, but the view has no fence record for it`);
     const run: Run = { id, record, job: undefined };
     runs.set(node, run);
-    void noteAnswer(node, run);
-    // Agents of an earlier view must be gone before the device gets the next command.
+    void recordPingReply(node, run);
+    // The agents of earlier views must exit before the device receives another command.
     await deps.agentsGone;
     quiet = true;
     await deps.ready?.();
-    // An operator may have confirmed the node down meanwhile.
+    // An operator may have confirmed the node down during the wait.
     if (!stopped && run.record.state !== 'fenced') launch(node, run);
   }
 
-  /** Notes a host that still answers: its daemon fell silent, and not its power. */
-  async function noteAnswer(node: NodeId, run: Run): Promise<void> {
+  /** Records whether the host still responds to ping, which means that only its daemon has failed. */
+  async function recordPingReply(node: NodeId, run: Run): Promise<void> {
     const answered = run.record.asked ? undefined : await deps.answersPing(node);
     if (stopped || !isOpen(run.record)) return;
     if (answered !== undefined) void update(run, { answered });
-    // It is stored with what follows: no decision waits for it.
+    // No decision depends on this field, so it is stored with the next update.
     else if (deps.isHostSilent?.(node) === true) run.record = { ...run.record, hostSilent: true };
   }
 
-  /** A node without a fence method waits for an operator's confirmation, or for a reload that brings one. */
+  /** A node without a fence method waits for an operator's confirmation, or for a reload that adds a method. */
   function launch(node: NodeId, run: Run): void {
     const methods = deviceMethods(nodeOf(node));
-    // The node has only its watchdog: self-fence-timeout.ts waits for that.
+    // The node's only method is its watchdog, which self-fence-timeout.ts handles.
     if (methods.length === 0 && (nodeOf(node)?.fence.length ?? 0) > 0) return;
     if (methods.length === 0) {
       void update(run, { state: 'waiting', lastError: `${nameOf(node)} has no fence method in cluster.xml` });
@@ -197,23 +198,23 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     return deps.asked(node) ?? record.wish ?? 'configured';
   }
 
-  /** Time for a target that is heard again to join: it needs a session, and the other members have to hear it, too. */
+  /** Gives a returning target time to join. It needs a session, and its heartbeats must reach the other members. */
   function comebackOf(node: NodeId): Comeback {
     return {
-      // An operator may ask for the fence while it waits.
+      // An operator may request the fence during the wait.
       returned: () => deps.returned(node) && deps.asked(node) === undefined,
-      patience: DEADTIMES_TO_COME_IN * deps.config().heartbeat.deadtime,
+      patience: DEADTIMES_TO_REJOIN * deps.config().heartbeat.deadtime,
     };
   }
 
   /**
-   * Tells all members before the first command of a round, as they bar a node that is being fenced (being-fenced.ts). A
-   * view of one has nobody to tell, and in a race every write counts.
+   * Notifies all members before the first command of a round, so that they exclude the target (being-fenced.ts). A
+   * view with one member does not wait for the write, because any delay matters in a fence race.
    */
   async function announce(run: Run): Promise<boolean> {
     if (run.record.state === 'running') return true;
-    const inForce = update(run, { state: 'running', retryAt: null });
-    return deps.helpers.length === 0 || inForce;
+    const stored = update(run, { state: 'running', retryAt: null });
+    return deps.helpers.length === 0 || stored;
   }
 
   function helpFor(id: NodeId, run: Run, action: FenceWish): FenceHelp | undefined {
@@ -233,17 +234,17 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   async function observe(node: NodeId, run: Run, progress: FenceProgress): Promise<void> {
     if (stopped) return;
     const name = nameOf(node);
-    const told = progress.type === 'held-back' && run.record.lastError === progress.why;
+    const isRepeat = progress.type === 'held-back' && run.record.lastError === progress.why;
     const agentOf = (method: string, device: string): string => agent(node, method, device);
     const about = { node: name, failover: run.id, agentOf, now: deps.clock.wall() };
-    const event = told ? undefined : fenceEvent(progress, about);
+    const event = isRepeat ? undefined : fenceEvent(progress, about);
     if (event !== undefined) deps.emit(event);
     switch (progress.type) {
       case 'waiting':
         void update(run, { state: 'waiting', retryAt: progress.until, lastError: progress.why });
         break;
       case 'held-back':
-        if (!told) void update(run, { state: 'waiting', retryAt: null, lastError: progress.why });
+        if (!isRepeat) void update(run, { state: 'waiting', retryAt: null, lastError: progress.why });
         break;
       case 'letting-in': {
         const lastError = lettingIn(name, progress.reading);
@@ -252,7 +253,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       }
       case 'shot': {
         const { method, device, action } = progress;
-        // The `on` after a recorded fence is no new attempt.
+        // Powering the node on after a recorded fence is not a new attempt.
         if (action === 'on') break;
         run.record = { ...run.record, method, device };
         run.orderedAt ??= deps.clock.now();
@@ -297,9 +298,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const due = progress.powerOn ? { restore: wishFor(node, run) } : {};
     const found = progress.alreadyOff ? ({ alreadyOff: true } as const) : {};
     const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - checkMs - run.orderedAt) };
-    const inForce = prove(node, run, { method, evidence, agentMs, ...took, ...found, ...due }, why);
-    // Powered on only now, so that the node can't come back before everybody knows that it was off.
-    if (!(await inForce)) return;
+    const stored = prove(node, run, { method, evidence, agentMs, ...took, ...found, ...due }, why);
+    // The node is powered on only now, so that it cannot return before all members have stored that it was off.
+    if (!(await stored)) return;
     const later = deps.powerOnAfter?.() ?? 0;
     if (later > 0) await pause(deps.clock, later);
     await run.job?.powerOn();
@@ -323,12 +324,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const { byTime: _, ...before } = recordOf(node);
     const record: NodeRecord = { ...before, standing: 'fenced', since: now, why, ...how };
     standing.set(node, record);
-    const inForce = deps.submit(new Map([[nodeKey(node), record]]));
-    proofs.set(node, inForce);
+    const stored = deps.submit(new Map([[nodeKey(node), record]]));
+    proofs.set(node, stored);
     if (run !== undefined) void update(run, { ...change, state: 'fenced', ended: now, retryAt: null });
     deps.fenced(node, why);
     deps.changed();
-    return inForce;
+    return stored;
   }
 
   return {
@@ -343,7 +344,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       if (run === undefined || !isOpen(run.record)) return false;
       const landing = landingTime(deviceMethods(nodeOf(node)));
       if (run.record.resumed === true && deps.clock.now() - begun < landing) return true;
-      return run.job === undefined ? !quiet : IN_THE_AIR.has(run.job.state.what);
+      return run.job === undefined ? !quiet : IN_FLIGHT.has(run.job.state.what);
     },
     offFor(node) {
       const at = offAt.get(node);
@@ -358,11 +359,11 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async fencedByTimeout(node, evidence) {
       const run = runs.get(node);
-      // A late command would hit the node when it is up again.
+      // A late command would power off the node after it has restarted.
       await run?.job?.cancel();
       if (stopped || recordOf(node).standing !== 'lost') return false;
       const name = nameOf(node);
-      const why = `its watchdog has reset it, or it runs nothing any more: ${evidence}`;
+      const why = `reset by its watchdog, or no longer running any services: ${evidence}`;
       const data = { method: 'self', evidence };
       deps.emit({
         name: 'fence.succeeded',
@@ -377,7 +378,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       const run = runs.get(node);
       if (run === undefined || stopped || recordOf(node).standing !== 'lost') return;
       const change = unanswered ? ({ unanswered: true } as const) : {};
-      // While fence devices are tried, status shows their progress instead.
+      // While fence devices are being tried, status shows their progress instead.
       if (run.job !== undefined) return void (unanswered && update(run, change));
       void update(run, { state: 'waiting', method: 'self', retryAt: until, lastError: why, ...change });
     },
@@ -389,7 +390,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async stop() {
       stopped = true;
-      // A confirmed fence is recorded already; its target only has to be powered on again.
+      // A confirmed fence is already recorded, and its job only has to power the target on again.
       const open = [...runs.values()].filter(({ record }) => record.state !== 'fenced');
       await Promise.all(open.map(async ({ job }) => job?.cancel()));
     },

@@ -1,6 +1,6 @@
 /**
- * Finds a node that is recorded as off, and is heard all the same: its fence device or an operator was wrong. What was
- * started since may run twice, so nothing more is started, and everybody is told. Pure.
+ * Detects a node that is recorded as off but still sends heartbeats, which means that its fence device or an operator
+ * was wrong. Services started since then may be running twice, so further starts are blocked and a warning is raised.
  */
 
 import { condition } from '#src/conditions/catalog.ts';
@@ -12,17 +12,17 @@ import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 
-/** Whether this very incarnation was confirmed off. */
+/** Whether this exact incarnation was confirmed off. */
 export function countsAsOff(ledger: Ledger, { id, incarnation }: Member): boolean {
   const record = nodeRecord(ledger, id);
-  // A fence by time proves that the node owns nothing, not that it is off.
+  // A fence by timeout proves that the node owns nothing, not that it is off.
   if (record.byTime === true) return false;
   return record.standing === 'fenced' && sameIncarnation(record.incarnation, incarnation);
 }
 
 /**
- * Whether this very incarnation counts as fenced by time. It may be alive with nothing to run, and come back: only by a
- * proposal of the coordinator, or the two would go on taking turns.
+ * Whether this exact incarnation was fenced by timeout. It may be alive without services. It can rejoin only through a
+ * proposal from the coordinator, because the two nodes would otherwise keep replacing each other's views.
  */
 export function isFencedByTimeout(ledger: Ledger, { id, incarnation }: Member): boolean {
   const { standing, byTime, incarnation: fenced } = nodeRecord(ledger, id);
@@ -33,13 +33,13 @@ export interface FalseFenceInput {
   readonly ledger: Ledger;
   readonly peers: readonly PeerView[];
   readonly nodeName: (id: NodeId) => string;
-  /** Time between two heartbeats. */
+  /** The heartbeat interval. */
   readonly keepalive: Millis;
-  /** ms since the node was confirmed off; undefined where that is not known. */
+  /** The time since the node was confirmed off, if known. */
   readonly offFor: (node: NodeId) => Millis | undefined;
 }
 
-/** Returns the warning about such a node; undefined when there is none. */
+/** Returns the warning about a falsely fenced node, if there is one. */
 export function findFalseFence({
   ledger,
   peers,
@@ -47,7 +47,7 @@ export function findFalseFence({
   keepalive,
   offFor,
 }: FalseFenceInput): Condition | undefined {
-  // A node that was shot while it sent counts as heard for a deadtime. One whose device lies goes on sending.
+  // A node fenced while sending appears alive for a deadtime. Only a falsely fenced node keeps sending.
   const isSilent = ({ id, silentFor = Infinity }: PeerView): boolean =>
     silentFor > MISSED_KEEPALIVES * keepalive && silentFor >= (offFor(id) ?? Infinity);
   const falselyFenced = peers.find((peer) => {

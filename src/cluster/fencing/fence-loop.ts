@@ -1,6 +1,6 @@
 /**
- * Finds two nodes that fence each other again and again: one more shot does not repair what is broken between them.
- * Counts the fences in the ledger, which every member has; the one that comes back stays out (loop-guard.ts). Pure.
+ * Detects two nodes that fence each other repeatedly, since another fence will not repair the fault between them. The
+ * count comes from the ledger, which every member has. The returning node is excluded (loop-guard.ts).
  */
 
 import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
@@ -9,27 +9,27 @@ import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** How long a fence counts. */
+/** The period in which fences are counted. */
 export const LOOP_WINDOW_MS: Millis = 3_600_000;
 
-/** `node` must not come back to `other` now. */
+/** `node` must not rejoin `other` yet. */
 export interface FenceLoop {
   readonly node: NodeId;
   readonly other: NodeId;
-  /** Fences of either by the other within the last hour. */
+  /** The number of fences between the two nodes in the last hour. */
   readonly count: number;
-  /** End of the last of them, wall-clock ms. */
+  /** When the last of these fences ended, wall-clock ms. */
   readonly since: Millis;
-  /** When so many of them are an hour old that the rest is no loop, wall-clock ms. */
+  /** When the number of fences in the last hour is back within the limit, wall-clock ms. */
   readonly until: Millis;
 }
 
-/** Value of the record `let-in:ID`: an operator lets that node in, and earlier fences count no more. */
+/** The value of the record `let-in:ID`: an operator has admitted the node, and earlier fences are ignored. */
 export interface LetIn {
   readonly who: string;
   /** Wall-clock ms. */
   readonly since: Millis;
-  /** Ids of the fences that count no more. Not a time: clocks of several nodes may differ, or be set back. */
+  /** The IDs of the ignored fences. A timestamp would not work, because clocks may differ or be set back. */
   readonly fences: readonly string[];
 }
 
@@ -39,12 +39,12 @@ export function letInKey(node: NodeId): string {
   return `${LET_IN}${node}`;
 }
 
-/** The node that a record is about; undefined for other records. */
+/** The node that a `let-in:` key refers to. Undefined for other keys. */
 export function letInNode(key: string): NodeId | undefined {
   return key.startsWith(LET_IN) ? Number(key.slice(LET_IN.length)) : undefined;
 }
 
-/** Record that lets the node in: all fences in which it shot or was shot so far are settled. */
+/** Builds the record that admits the node. It covers all fences so far in which the node was fencer or target. */
 export function letIn(ledger: Ledger, node: NodeId, who: string, now: Millis): LetIn {
   const fences = fenceRecords(ledger).filter(({ record }) => record.node === node || record.by === node);
   return { who, since: now, fences: fences.map(({ id }) => id) };
@@ -55,9 +55,9 @@ export function loopLimit({ fencing }: Pick<ClusterConfig, 'fencing'>): number {
   return fencing.loopLimit ?? FENCE_LOOP_LIMIT;
 }
 
-/** Ends of the fences between the two that count at `now` (wall-clock ms), oldest first. */
+/** The end times of the fences between two nodes that are counted at `now` (wall-clock ms), oldest first. */
 export function fencesBetween(ledger: Ledger, a: NodeId, b: NodeId, now: Millis): readonly Millis[] {
-  const settled = new Set([a, b].flatMap((node) => wordAbout(ledger, node)?.fences ?? []));
+  const settled = new Set([a, b].flatMap((node) => admissionOf(ledger, node)?.fences ?? []));
   return fenceRecords(ledger)
     .filter(({ id, record }) => isBetween(record, a, b) && !settled.has(id))
     .flatMap(({ record }) => (counts(record) ? [record.ended ?? record.began] : []))
@@ -66,8 +66,8 @@ export function fencesBetween(ledger: Ledger, a: NodeId, b: NodeId, now: Millis)
 }
 
 /**
- * The loop that lasts longest of those that `node` is in with one of `others`; undefined when there were at most
- * `limit` fences with each. A limit of 0 is none. Fences dated in the future count: a clock was set back.
+ * Returns the longest-lasting loop between `node` and one of `others`, or undefined if no pair exceeds `limit`. A limit
+ * of 0 disables the check. Fences dated in the future are counted, because a clock may have been set back.
  */
 export function findLoop(
   ledger: Ledger,
@@ -86,16 +86,16 @@ export function findLoop(
   return loops.toSorted((a, b) => b.until - a.until)[0];
 }
 
-/** `it and node1 have fenced each other 4 times within the last hour (fence_loop_limit 3)` */
+/** `it and node1 have fenced each other 4 times in the last hour (fence_loop_limit 3)` */
 export function loopText(
   { count, other }: FenceLoop,
   limit: number,
   nodeName: (id: NodeId) => string,
 ): string {
-  return `it and ${nodeName(other)} have fenced each other ${times(count)} within the last hour (fence_loop_limit ${limit})`;
+  return `it and ${nodeName(other)} have fenced each other ${times(count)} in the last hour (fence_loop_limit ${limit})`;
 }
 
-function wordAbout(ledger: Ledger, node: NodeId): LetIn | undefined {
+function admissionOf(ledger: Ledger, node: NodeId): LetIn | undefined {
   return (ledger.get(letInKey(node))?.value ?? undefined) as LetIn | undefined;
 }
 
@@ -103,7 +103,7 @@ function isBetween({ node, by }: FenceRecord, a: NodeId, b: NodeId): boolean {
   return (node === a && by === b) || (node === b && by === a);
 }
 
-/** Whether the fence counts: a device switched the node off, and no operator had asked for that. */
+/** A fence is counted if a device powered the node off and no operator requested it. */
 function counts({ state, asked, method, alreadyOff }: FenceRecord): boolean {
   return state === 'fenced' && !asked && method !== 'operator' && method !== 'self' && alreadyOff !== true;
 }

@@ -1,34 +1,34 @@
-/** Remembers when this node learned that another one is fenced, by its own monotonic clock: records only have dates. */
+/** Tracks when this node learned of each fence, on its monotonic clock. Records have only wall-clock times. */
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface FenceTimes {
-  /** Call it when the ledger has changed. */
+  /** Must be called after each ledger change. */
   follow(): void;
-  /** Undefined while the node does not count as fenced. What was before this daemon began with it. */
+  /** Undefined unless the node is fenced. Fences that predate this daemon are dated to its start. */
   of(node: NodeId): Millis | undefined;
-  /** ms since then. */
+  /** The time elapsed since `of(node)`. */
   offFor(node: NodeId): Millis | undefined;
 }
 
 export function createFenceTimes(
   nodes: () => readonly { readonly id: NodeId }[],
   ledger: () => Ledger,
-  /** The view in which the ledger is in force, if any, and whether it has what was before. */
+  /** The active view, if any, and whether the ledger includes the earlier history. */
   agreement: () => Pick<Agreement, 'activeView' | 'knowsPast'>,
   clock: Clock,
 ): FenceTimes {
   const began = clock.now();
-  /** Whether the ledger was seen in a view before: what is new in it since is no older than this daemon. */
+  /** Whether the ledger has been seen in a view. Later additions to it cannot predate this daemon. */
   let isCurrent = false;
   let knewPast = false;
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();
-    // What comes with the past is no news.
+    // Records that arrive with the earlier history are not new.
     const isNews = isCurrent && knowsPast === knewPast;
     for (const { id } of nodes()) {
       const { standing, since } = nodeRecord(ledger(), id);

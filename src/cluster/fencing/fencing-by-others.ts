@@ -1,6 +1,6 @@
 /**
- * Asks the other members of the view to fence a lost node, one after the other, when all attempts of the coordinator
- * have failed: a device may be reachable from some nodes only. All members know who tries before that one begins.
+ * Asks the other members in sequence to fence a lost node after all of the coordinator's attempts have failed, because
+ * a device may be reachable from some nodes only. All members store the helper's ID before the helper starts.
  */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
@@ -13,12 +13,12 @@ import type { FenceStep, Reply, Request } from '#src/wire/frames.ts';
 
 export type AskToFence = (
   member: NodeId,
-  order: Pick<Extract<Request, { type: 'fence' }>, 'id' | 'node' | 'step' | 'action' | 'method'>,
+  requestStep: Pick<Extract<Request, { type: 'fence' }>, 'id' | 'node' | 'step' | 'action' | 'method'>,
   timeout: Millis,
 ) => Promise<Reply | Error>;
 
 export interface AskingDeps {
-  /** Id of the fence's record. */
+  /** The ID of the fence record. */
   readonly id: string;
   readonly node: NodeConfig;
   readonly action: FenceWish;
@@ -26,7 +26,7 @@ export interface AskingDeps {
   readonly helpers: readonly NodeId[];
   readonly nameOf: (id: NodeId) => string;
   readonly ask: AskToFence;
-  /** Has all members store who tries now; false when the view ended. */
+  /** Stores the current helper on all members. Resolves with false if the view has ended. */
   readonly note: (helper: NodeId) => Promise<boolean>;
   readonly emit: (event: EventFields) => void;
 }
@@ -35,8 +35,8 @@ export function createHelp(deps: AskingDeps): FenceHelp {
   const { id, node, nameOf } = deps;
   const about = { node: node.name, failover: id };
 
-  /** Orders a step from a member, which keeps the agents' deadlines: the timeout only bounds the wait for it. */
-  function order(helper: NodeId, step: FenceStep, method: string): Promise<Reply | Error> {
+  /** Requests a step from a member. The member enforces the agents' deadlines, and the timeout only bounds the wait. */
+  function requestStep(helper: NodeId, step: FenceStep, method: string): Promise<Reply | Error> {
     const timeout = longestRound(node.fence);
     return deps.ask(helper, { id, node: node.id, step, action: deps.action, method }, timeout);
   }
@@ -45,9 +45,9 @@ export function createHelp(deps: AskingDeps): FenceHelp {
     const name = nameOf(helper);
     const failed = (device: string, reason: string): HelpAnswer => ({ kind: 'failed', device, reason });
     if (!(await deps.note(helper)) || cancel.aborted) return failed('', 'the view has ended');
-    const message = `${name} is asked to fence ${node.name}, as it can't be done from here`;
+    const message = `asking ${name} to fence ${node.name}, because fencing from this node failed`;
     deps.emit({ ...about, name: 'fence.helping', message, data: { from: name } });
-    const reply = await order(helper, 'off', '');
+    const reply = await requestStep(helper, 'off', '');
     if (reply instanceof Error) return failed('', reply.message);
     if (reply.type !== 'fenced') return failed('', reply.type === 'refused' ? reply.reason : reply.type);
     const { method, evidence, verified, powerOn, agentMs, shotMs, device, reason } = reply;
@@ -74,7 +74,7 @@ export function createHelp(deps: AskingDeps): FenceHelp {
       return { kind: 'failed', device: '', reason: failures.join('; ') };
     },
     async powerOn({ by, name, confirmation }) {
-      const reply = await order(by, 'power-on', confirmation.method);
+      const reply = await requestStep(by, 'power-on', confirmation.method);
       if (reply instanceof Error) return `${name}: ${reply.message}`;
       if (reply.type === 'fenced') return reply.ok ? undefined : `${name}: ${reply.reason}`;
       return `${name}: ${reply.type === 'refused' ? reply.reason : reply.type}`;

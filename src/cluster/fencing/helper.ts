@@ -1,7 +1,7 @@
 /**
- * Fences a lost node for a coordinator that could not do it itself: tries the node's methods once, and reports what
- * came of it. Only the coordinator of the active view is obeyed, and only while the ledger here calls the node lost: an
- * operator's confirmation that it is down, or the end of the view, ends the attempt.
+ * Fences a lost node on behalf of a coordinator that failed to. Tries each method once and reports the result. Requests
+ * are accepted only from the coordinator of the active view, and only while the local ledger lists the node as lost.
+ * The attempt is canceled when an operator confirms the node down or the view ends.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -18,25 +18,25 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
-type FenceOrder = Extract<Request, { type: 'fence' }>;
+type FenceCommand = Extract<Request, { type: 'fence' }>;
 
 export interface FenceHelperDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly self: NodeId;
   readonly agreement: () => Agreement;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
-  /** Whether this daemon is about to end. */
+  /** Whether this daemon is about to exit. */
   readonly restarting: () => boolean;
   readonly ports: FencerPorts;
   readonly liveness: (node: NodeId) => Liveness;
 }
 
 export interface FenceHelper {
-  /** Carries out a step of the fence. Never rejects; bounded by the deadlines of the agents. */
-  answer(from: Member, order: FenceOrder): Promise<Reply>;
-  /** Ends the attempts at nodes that are not lost any more; call it when the ledger has changed. */
+  /** Executes one step of the fence. Never rejects, and is bounded by the agents' deadlines. */
+  answer(from: Member, command: FenceCommand): Promise<Reply>;
+  /** Cancels the attempts on nodes that are no longer lost. Must be called after each ledger change. */
   follow(): void;
-  /** Ends all attempts, as the view has ended. Resolves when no agent runs any more. */
+  /** Cancels all attempts because the view has ended. Resolves when all agents have exited. */
   viewEnded(): Promise<void>;
 }
 
@@ -53,20 +53,20 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     return { type: 'refused', reason, promised: deps.agreement().highestEpoch };
   }
 
-  function objection(from: Member, { epoch, version, id, node, step }: FenceOrder): string | undefined {
+  function objection(from: Member, { epoch, version, id, node, step }: FenceCommand): string | undefined {
     const agreement = deps.agreement();
-    if (deps.restarting()) return 'the daemon restarts';
+    if (deps.restarting()) return 'the daemon is restarting';
     if (!agreement.obeys(from, epoch)) return 'not the coordinator of the active view';
     if (agreement.version < version)
-      return `the ledger here is at version ${agreement.version}, the order at ${version}`;
+      return `the local ledger is at version ${agreement.version}, but the request requires version ${version}`;
     const { ledger } = agreement;
     const record = readFence(ledger.get(fenceKey(id))?.value);
     const { standing } = nodeRecord(ledger, node);
-    if (node === deps.self || record?.node !== node) return 'the ledger knows nothing of that fence';
-    if (step === 'power-on') return standing === 'fenced' ? undefined : 'it does not count as fenced';
-    if (standing !== 'lost' || record.state !== 'running')
-      return 'the ledger does not say that it is being fenced';
-    if ([...attempts].some((attempt) => attempt.node === node)) return 'it is being tried already';
+    if (node === deps.self || record?.node !== node) return 'the ledger has no record of that fence';
+    if (step === 'power-on') return standing === 'fenced' ? undefined : 'the node is not recorded as fenced';
+    if (standing !== 'lost' || record.state !== 'running') return 'the node is not recorded as being fenced';
+    if ([...attempts].some((attempt) => attempt.node === node))
+      return 'a fence attempt is already in progress';
     return undefined;
   }
 
@@ -75,7 +75,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     const { method, device, action } = progress;
     const agent =
       fence.find((one) => one.name === method)?.devices.find((one) => one.name === device)?.agent ?? '';
-    const message = `sending "${action}" for ${name} to ${device} (method ${method}), as ${by} asked`;
+    const message = `sending "${action}" for ${name} to ${device} (method ${method}), requested by ${by}`;
     deps.emit({
       name: 'fence.shot',
       node: name,
@@ -99,26 +99,32 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
   }
 
   return {
-    async answer(from, order) {
+    async answer(from, command) {
       await deps.confirmed();
-      const wrong = objection(from, order);
+      const wrong = objection(from, command);
       if (wrong !== undefined) return refuse(wrong);
       const { nodes } = deps.config();
-      const node = nodes.find(({ id }) => id === order.node);
-      if (node === undefined) return refuse('there is no such node in cluster.xml here');
+      const node = nodes.find(({ id }) => id === command.node);
+      if (node === undefined) return refuse('the node is not listed in the local cluster.xml');
       const target = { id: node.id, name: node.name };
       const doubted = doubtedDevices(nodes, deps.agreement().ledger, node);
-      const request = { id: order.id, target, methods: deviceMethods(node), action: order.action, doubted };
-      if (order.step === 'power-on') {
-        // The node stays fenced, whatever becomes of the view.
-        const reason = await powerOnOnce(request, order.method, deps.ports, new AbortController().signal);
-        return { ...nothing(order), ok: reason === undefined, reason: reason ?? '' };
+      const request = {
+        id: command.id,
+        target,
+        methods: deviceMethods(node),
+        action: command.action,
+        doubted,
+      };
+      if (command.step === 'power-on') {
+        // The node stays fenced even if the view ends.
+        const reason = await powerOnOnce(request, command.method, deps.ports, new AbortController().signal);
+        return { ...emptyReply(command), ok: reason === undefined, reason: reason ?? '' };
       }
       const by = nameOfNode(nodes, from.id);
       const result = await turnOff(node, request, by);
-      if (result.kind === 'failed') return { ...nothing(order), ok: false, ...failureOf(result) };
+      if (result.kind === 'failed') return { ...emptyReply(command), ok: false, ...failureOf(result) };
       const { method, evidence, verified, powerOn, agentMs, shotMs } = result;
-      return { ...nothing(order), ok: true, method, evidence, verified, powerOn, agentMs, shotMs };
+      return { ...emptyReply(command), ok: true, method, evidence, verified, powerOn, agentMs, shotMs };
     },
     follow() {
       const { ledger } = deps.agreement();
@@ -139,13 +145,13 @@ function failureOf({ device, reason }: Extract<RoundResult, { kind: 'failed' }>)
   return { device, reason };
 }
 
-function nothing({ epoch }: FenceOrder): Extract<Reply, { type: 'fenced' }> {
-  const words = { reason: '', device: '', method: '', evidence: '' };
+function emptyReply({ epoch }: FenceCommand): Extract<Reply, { type: 'fenced' }> {
+  const texts = { reason: '', device: '', method: '', evidence: '' };
   return {
     type: 'fenced',
     epoch,
     ok: false,
-    ...words,
+    ...texts,
     verified: false,
     powerOn: false,
     agentMs: 0,

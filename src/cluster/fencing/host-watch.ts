@@ -1,6 +1,6 @@
 /**
- * Asks the hosts of missing nodes by ping. One that answers has power: its daemon is gone or stands still, or
- * its datagrams get lost. An answer voids a report that the host is off (liveness.ts); silence proves nothing.
+ * Pings the hosts of missing nodes. A host that replies has power, so its daemon is down or stalled, or its datagrams
+ * are being lost. A reply voids a report that the host is off (liveness.ts). The absence of a reply proves nothing.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -13,23 +13,23 @@ import type { NodeId } from '#src/membership/types.ts';
 
 export interface HostWatch {
   start(): void;
-  /** Address of the node at which its host answers now; undefined when none does. Settles within seconds; never rejects. */
+  /** Pings the host and resolves with the address that replied, if any. Settles within seconds and never rejects. */
   ask(node: NodeId): Promise<string | undefined>;
-  /** Missing nodes whose hosts have answered just now, with the address. */
+  /** The missing nodes whose hosts replied to the latest ping, with the address. */
   answering(): ReadonlyMap<NodeId, string>;
-  /** Missing nodes whose hosts were asked just now and did not answer. */
+  /** The missing nodes whose hosts did not reply to the latest ping. */
   silent(): ReadonlySet<NodeId>;
   stop(): void;
 }
 
 export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly self: NodeId;
-  /** Whether the node is not heard, and something waits for it or for its end. */
+  /** Whether the node sends no heartbeats and the cluster is waiting for it to return or be confirmed off. */
   readonly isMissed: (node: NodeId) => boolean;
   readonly commands: Commands;
 }
 
-const ASK_EVERY: Millis = 5_000;
+const PING_INTERVAL: Millis = 5_000;
 
 /**
  * The addresses at which only the node's host can answer. Nodes may share a host, as in a demonstration, and a management
@@ -63,17 +63,17 @@ export function createHostWatch({ self, config, isMissed, commands, clock }: Hos
     return answer.at;
   }
 
-  async function askAll(): Promise<void> {
-    // An answer of an earlier absence says nothing of the next one.
+  async function pingAll(): Promise<void> {
+    // Results from an earlier absence do not apply to the next one.
     for (const id of found.keys()) if (!isMissed(id)) found.delete(id);
     for (const id of silent) if (!isMissed(id)) silent.delete(id);
     const others = config().nodes.filter(({ id }) => id !== self && isMissed(id));
     await Promise.all(others.map(({ id }) => ask(id)));
-    if (!stopped) timer = clock.after(ASK_EVERY, () => void askAll());
+    if (!stopped) timer = clock.after(PING_INTERVAL, () => void pingAll());
   }
 
   return {
-    start: () => void askAll(),
+    start: () => void pingAll(),
     ask,
     answering: () => new Map([...found].filter(([node]) => isMissed(node))),
     silent: () => new Set([...silent].filter(isMissed)),

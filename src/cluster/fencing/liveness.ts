@@ -1,6 +1,6 @@
 /**
- * Checks whether a node is still alive after its fence device has reported it off. Any response of the host voids that
- * report. Silence proves nothing; it only leaves the report standing.
+ * Checks whether a node is still alive after its fence device has reported it off. Any response from the host voids
+ * that report. Silence proves nothing, but it leaves the report valid.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -13,7 +13,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { exclusiveAddresses, type HostWatch } from './host-watch.ts';
 
 export interface LivenessChecks {
-  /** Starts to ping a node that is late, so that a dead host is known to be silent by the time it is fenced. */
+  /** Starts pinging a late node, so that the result is already known by the time the node is fenced. */
   watch(node: NodeId): void;
   of(node: NodeId): Liveness;
   stop(): void;
@@ -61,7 +61,7 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
     const { first = Infinity, latest = -Infinity } = unanswered.get(node) ?? {};
     const isSilent = clock.now() - first >= SILENT_AFTER && clock.now() - latest < PING_EVERY + SILENT_AFTER;
     const address = isSilent && deps.isSuspect(node) ? undefined : await deps.ping(node);
-    return address === undefined ? undefined : `it answers ping at ${address}`;
+    return address === undefined ? undefined : `it responds to ping at ${address}`;
   }
 
   /** The kinds of traffic that a live host sends: how long ago each last arrived, and the longest gap to expect. */
@@ -69,7 +69,11 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
     const { silentFor = Infinity, unreadFor = Infinity, refusedFor = Infinity } = deps.peer(node.id) ?? {};
     const { keepalive, port } = config().heartbeat;
     const gap = MISSED_KEEPALIVES * keepalive;
-    const heartbeats = { age: Math.min(silentFor, unreadFor), gap, evidence: 'its heartbeats still arrive' };
+    const heartbeats = {
+      age: Math.min(silentFor, unreadFor),
+      gap,
+      evidence: 'it is still sending heartbeats',
+    };
     if (exclusiveAddresses(node.id, config(), deps.self).length < node.addresses.length) return [heartbeats];
     const evidence = `its host reports that UDP port ${port} is closed`;
     return [heartbeats, { age: refusedFor, gap: gap + ICMP_INTERVAL, evidence }];
@@ -103,7 +107,7 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
       return {
         async check(devices, cancel) {
           const node = find();
-          // A device that the node turns on again for itself does not control its power.
+          // A device that the node re-enables itself (unfencing) does not control its power.
           const isUnfenced = ({ name }: FenceDevice): boolean =>
             node?.unfence?.some((device) => device.name === name) === true;
           return node === undefined || devices.every(isUnfenced) ? undefined : check(node, cancel);

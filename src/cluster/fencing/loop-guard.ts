@@ -1,6 +1,6 @@
 /**
- * Keeps a node out that comes back although it and a member have fenced each other too often: it is not asked into the
- * view until an operator lets it in or an hour has passed. Members stay, and so does a node whose vote is needed.
+ * Excludes a returning node that is in a fence loop with a member, until an operator admits it or an hour has passed.
+ * Current members are never excluded, and neither is a node whose vote is needed for quorum.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -16,45 +16,45 @@ import { type FenceLoop, findLoop, type LetIn, letIn, loopLimit, loopText } from
 
 export interface LoopGuardDeps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'emit'> {
   readonly self: NodeId;
-  /** Whether the active view may fence and start, with the witness's vote where there is one. */
+  /** Whether the active view has quorum, including the witness's vote if there is a witness. */
   readonly quorate: () => boolean;
   readonly clock: Pick<Clock, 'wall'>;
 }
 
 export interface LoopGuard {
-  /** Why that node must be no member now; undefined when it may be one. */
+  /** The reason why the node is excluded, or undefined if it may join. */
   bars(node: NodeId): string | undefined;
-  /** An operator's directive that lets it in, to be stored; undefined for a node that does not stay out. */
+  /** Builds the directive that admits the node, for the caller to store. Undefined if the node is not excluded. */
   invite(node: NodeId, who: string): LetIn | undefined;
-  /** Reports once, as coordinator, who stays out; call it when a peer or the ledger has changed. */
+  /** On the coordinator, reports each exclusion once. Must be called when a peer or the ledger has changed. */
   follow(): void;
   waits(): readonly Condition[];
 }
 
 export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
   const { self, nodeName, clock } = deps;
-  /** End of the last fence in the loop that was reported, by node. */
-  const told = new Map<NodeId, number>();
+  /** For each node, when the last fence of the reported loop ended. */
+  const reported = new Map<NodeId, number>();
 
-  function standing(node: NodeId): FenceLoop | undefined {
+  function activeLoop(node: NodeId): FenceLoop | undefined {
     const config = deps.config();
     const limit = loopLimit(config);
     const { agreement } = deps.membership();
-    // Between two views the last one counts. A daemon without any keeps nobody out: nothing runs here yet.
+    // Between views, the last view applies. A daemon without any view runs nothing yet, so it excludes no node.
     const members = agreement.view?.members.map(({ id }) => id);
     if (limit === 0 || members === undefined || members.includes(node)) return undefined;
     if (nodeRecord(agreement.ledger, node).standing !== 'fenced') return undefined;
     const here = members.filter((id) => id === self || isHeard(deps.membership().peer(id)?.state));
-    // The witness may give its vote, unless it has refused it to the active view.
+    // The witness's vote is assumed, unless the witness has refused it to the active view.
     if (!judgeQuorum(votesOf(config), here, true).quorate) return undefined;
     if (agreement.activeView !== undefined && !deps.quorate()) return undefined;
     return findLoop(agreement.ledger, node, here, limit, clock.wall());
   }
 
-  function outside(): readonly FenceLoop[] {
+  function excluded(): readonly FenceLoop[] {
     return deps.config().nodes.flatMap(({ id }) => {
       if (id === self || !isHeard(deps.membership().peer(id)?.state)) return [];
-      return standing(id) ?? [];
+      return activeLoop(id) ?? [];
     });
   }
 
@@ -66,23 +66,23 @@ export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
 
   return {
     bars(node) {
-      const loop = standing(node);
+      const loop = activeLoop(node);
       return loop && loopText(loop, loopLimit(deps.config()), nodeName);
     },
     invite(node, who) {
-      if (standing(node) === undefined) return undefined;
+      if (activeLoop(node) === undefined) return undefined;
       return letIn(deps.membership().agreement.ledger, node, who, clock.wall());
     },
     follow() {
       if (!deps.membership().agreement.isCoordinator) return;
-      for (const loop of outside()) {
-        if (told.get(loop.node) === loop.since) continue;
-        told.set(loop.node, loop.since);
+      for (const loop of excluded()) {
+        if (reported.get(loop.node) === loop.since) continue;
+        reported.set(loop.node, loop.since);
         const node = nodeName(loop.node);
-        const message = `${waitOf(loop).text}; find out why, then: picket online ${node}`;
+        const message = `${waitOf(loop).text}; find the cause, then run: picket online ${node}`;
         deps.emit({ name: 'node.stays-out', node, message });
       }
     },
-    waits: () => outside().map(waitOf),
+    waits: () => excluded().map(waitOf),
   };
 }

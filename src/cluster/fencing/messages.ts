@@ -1,4 +1,4 @@
-/** Turns the progress of a fence job into events for people. Pure; the fence controller writes the ledger. */
+/** Converts the progress of a fence job into events. The fence controller writes the ledger. */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
@@ -7,11 +7,11 @@ import type { Millis } from '#src/host/ports.ts';
 export interface FenceAbout {
   /** Name of the target. */
   readonly node: string;
-  /** Id of the fence's record. */
+  /** The ID of the fence record. */
   readonly failover: string;
   /** Wall-clock ms. */
   readonly now: Millis;
-  /** The agent of a device of that node. */
+  /** Returns the agent of one of the target's devices. */
   readonly agentOf: (method: string, device: string) => string;
 }
 
@@ -20,11 +20,11 @@ export function inSeconds(duration: Millis): string {
 }
 
 export function delayKeptEvent(node: string, failover: string, why: string): EventFields {
-  const message = `the watchdog of its BMC does not show that ${node} is dead: ${why}`;
+  const message = `keeping the fence delay because the BMC watchdog does not prove that ${node} is dead: ${why}`;
   return { name: 'fence.delay-kept', node, failover, message };
 }
 
-/** Event for a step of the job; undefined when it is no news. */
+/** Returns the event for a step of the job, or undefined if the step is not reported. */
 export function fenceEvent(
   progress: FenceProgress,
   { node, failover, agentOf, now }: FenceAbout,
@@ -40,10 +40,13 @@ export function fenceEvent(
     case 'waiting':
       return event(
         'fence.waiting',
-        `waiting before fencing ${node}: ${progress.why}; ${inSeconds(progress.until - now)} to go`,
+        `waiting ${inSeconds(progress.until - now)} before fencing ${node}: ${progress.why}`,
       );
     case 'delay-skipped':
-      return event('fence.delay-skipped', `no longer waiting before fencing ${node}: ${progress.why}`);
+      return event(
+        'fence.delay-skipped',
+        `skipping the rest of the fence delay for ${node}: ${progress.why}`,
+      );
     case 'held-back':
       return event('fence.isolated', `not fencing ${node}: ${progress.why}`);
     case 'letting-in':
@@ -85,10 +88,10 @@ export function fenceEvent(
 }
 
 export function lettingIn(node: string, reading: string): string {
-  return `${node} is heard again, and ${reading}: it is not shot, so that it can join`;
+  return `${node} is sending heartbeats again and ${reading}, so fencing is postponed to let it rejoin`;
 }
 
-/** ' from node3', when it was another member that confirmed it. */
+/** Returns ' from node3' if another member confirmed the fence. */
 export function fromWhom({ helper }: Extract<FenceProgress, { type: 'confirmed' }>): string {
   return helper === undefined ? '' : ` from ${helper.name}`;
 }

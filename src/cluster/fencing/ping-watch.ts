@@ -1,4 +1,4 @@
-/** Tries the ping targets now and then, so that one that never answers is known before two nodes lose each other. */
+/** Checks the ping targets periodically, so that a target that never responds is known before the nodes split. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -10,7 +10,7 @@ import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
 export interface PingWatch {
   start(): void;
   warnings(): readonly Condition[];
-  /** Targets that have answered, and did so until a moment ago as far as known. */
+  /** The targets that are responding, or were until very recently. */
   answering(): readonly string[];
   stop(): void;
 }
@@ -19,19 +19,19 @@ export interface PingWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'e
   readonly commands: Commands;
 }
 
-/** Interval of the checks: a loss must be judged by recent answers. */
+/** The check interval. It is short because a loss must be judged by recent replies. */
 const CHECK_EVERY: Millis = 30_000;
-/** A target that fell silent within so many deadtimes before a loss may have done so for the same reason. */
-const NEWS_DEADTIMES = 3;
+/** A target that stopped responding within this many deadtimes before a loss may share its cause. */
+const RECENT_DEADTIMES = 3;
 
-/** Ping targets in use: only two nodes without a witness need them. */
+/** The ping targets in use. Only a two-node cluster without a witness needs them. */
 export function pingTargets({ heartbeat, quorum }: ClusterConfig): readonly string[] {
   return quorum.twoNode ? heartbeat.ping : [];
 }
 
 export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps): PingWatch {
   const failing = new Map<string, Condition>();
-  /** When each target was first found silent after its last answer, monotonic ms; undefined while it answers. */
+  /** When each target first failed after its last reply, monotonic ms. Undefined while it responds. */
   const silentSince = new Map<string, Millis | undefined>();
   let timer: Cancel = () => {};
   let stopped = false;
@@ -46,7 +46,7 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
     if (failing.get(target)?.text === problem?.text) return;
     if (problem === undefined) {
       failing.delete(target);
-      emit({ name: 'ping.back', message: `ping target ${target} answers again` });
+      emit({ name: 'ping.back', message: `ping target ${target} is responding again` });
     } else {
       failing.set(target, problem);
       emit({ name: 'ping.failed', message: problem.text });
@@ -65,10 +65,10 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
     warnings: () => [...failing.values()],
     answering() {
       const { deadtime } = config().heartbeat;
-      const isNews = (since: Millis | undefined): boolean =>
-        since === undefined || clock.now() - since < NEWS_DEADTIMES * deadtime;
+      const isRecent = (since: Millis | undefined): boolean =>
+        since === undefined || clock.now() - since < RECENT_DEADTIMES * deadtime;
       return pingTargets(config()).filter(
-        (target) => silentSince.has(target) && isNews(silentSince.get(target)),
+        (target) => silentSince.has(target) && isRecent(silentSince.get(target)),
       );
     },
     stop() {

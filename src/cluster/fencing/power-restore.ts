@@ -1,4 +1,4 @@
-/** Powers on fenced nodes whose coordinator did not live to do it. The ledger says which, and by which method. */
+/** Powers on fenced nodes whose coordinator stopped before doing so. The ledger lists the nodes and methods. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
@@ -9,9 +9,9 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface RestoringDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly ledger: Ledger;
-  /** Resolves when no fence agent of an earlier view runs any more. */
+  /** Resolves when all fence agents of earlier views have exited. */
   readonly agentsGone: Promise<void>;
-  /** Powers a fenced node on again with that method. Resolves with the reason when that fails. */
+  /** Powers a fenced node on with the given method. Resolves with the reason if that fails. */
   readonly powerOn: (request: RoundRequest, method: string) => Promise<string | undefined>;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly isFenced: (node: NodeId) => boolean;
@@ -19,7 +19,7 @@ export interface RestoringDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly over: () => boolean;
 }
 
-/** Begins to power on all such nodes. Each is tried once: it is fenced all the same. */
+/** Starts powering on all such nodes. Each gets one attempt, because it remains fenced either way. */
 export function restoreAll(deps: RestoringDeps): void {
   for (const { id, record } of fenceRecords(deps.ledger)) {
     const node = deps.config().nodes.find((one) => one.id === record.node);
@@ -36,13 +36,17 @@ async function restore(
   const { restore: wish = 'configured', ...restored } = record;
   await deps.agentsGone;
   if (deps.over() || !deps.isFenced(node.id)) return;
-  const tell = (name: EventFields['name'], message: string): void =>
+  const report = (name: EventFields['name'], message: string): void =>
     deps.emit({ node: node.name, failover: id, name, message });
-  tell('fence.restoring', `powering on ${node.name}: the coordinator that fenced it did not live to do so`);
+  report(
+    'fence.restoring',
+    `powering on ${node.name}: the coordinator that fenced it stopped before doing so`,
+  );
   const target = { id: node.id, name: node.name };
   const reason = await deps.powerOn({ id, target, methods: node.fence, action: wish }, record.method);
   if (deps.over()) return;
-  if (reason === undefined) tell('fence.powered-on', `${node.name} has been powered on again`);
-  else tell('fence.power-on-failed', `${node.name} is fenced, but could not be powered on again: ${reason}`);
+  if (reason === undefined) report('fence.powered-on', `${node.name} has been powered on again`);
+  else
+    report('fence.power-on-failed', `${node.name} is fenced, but could not be powered on again: ${reason}`);
   void deps.submit(new Map([[fenceKey(id), restored]]));
 }

@@ -1,4 +1,4 @@
-/** The race of two nodes for the fence device, during one view: when this node may shoot the other one. */
+/** Runs the two-node fence race during one view, and decides when this node may fence its peer. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
@@ -24,17 +24,17 @@ import { type LossTimes, paceOf, type RaceInput, raceTurn, silenceOf, sinceLoss 
 export interface RaceControllerDeps
   extends Pick<NodeContext, 'clock' | 'config'>,
     Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'knowsLittle'> {
-  /** Times of the loss; undefined when this daemon has never heard the peer. */
+  /** The timing of the loss. Undefined if this daemon has never received a heartbeat from the peer. */
   readonly times: () => LossTimes | undefined;
   readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
-  /** Told why the timer that the peer feeds does not end the wait. */
+  /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
   /** See WatchdogController. */
   readonly feedBeforeShot: () => Millis;
-  /** Delay that cluster.xml sets before the peer is fenced: both sides wait that long, so it comes on top. */
+  /** The delay that cluster.xml sets before fencing the peer. Both sides wait for it, so it adds to the race delay. */
   readonly grace: () => Millis;
-  /** Signs that this node is the one that is cut off. Bounded; never rejects. */
+  /** Checks whether this node is the one that is cut off. Bounded, and never rejects. */
   readonly cutOff: () => Promise<CutOff>;
   readonly permit: FenceRequest['permit'];
 }
@@ -43,18 +43,19 @@ export interface RaceController {
   look(): Promise<void>;
   delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
-  /** Waits, before another try, until a shot can't cross that of the other one. */
+  /** Waits before a retry until a power-off command cannot cross one from the peer. */
   againPermitted(): Promise<void>;
 }
 
-const STOOD_STILL =
-  'lets the other go first: this node has not fed the watchdog of its BMC for a while, so the other may be shooting now';
+const STALLED =
+  'yielding to the peer, which may be fencing now because this node has not fed its BMC watchdog recently';
 
-const TOO_OLD = 'the reading took more than a second, or this node has not fed its own meanwhile';
+const TOO_OLD =
+  'the reading took more than a second, or this node did not feed its own watchdog during that time';
 
 export interface PeerWatchdogDeps {
   readonly read: (cancel: AbortSignal) => Promise<BmcTimer | string>;
-  /** Undefined unless the peer's last heartbeat said that it feeds that timer. */
+  /** Undefined unless the peer's last heartbeat reported that it feeds that timer. */
   readonly silence: () => PeerSilence | undefined;
   readonly timing: () => HeartbeatConfig;
   readonly clock: Clock;
@@ -62,20 +63,20 @@ export interface PeerWatchdogDeps {
 
 interface Unfed {
   readonly unfedFor: Millis;
-  /** When the BMC was asked, monotonic ms: the peer may have gone on at any time since. */
+  /** When the BMC was queried, monotonic ms. The peer may have resumed at any time since. */
   readonly askedAt: Millis;
 }
 
-/** A BMC has few sessions, and the shot needs one. */
-const MOST_READINGS = 8;
+/** A BMC has few sessions, and the power-off command needs one. */
+const MAX_READINGS = 8;
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
   const { config, clock, ledger } = deps;
   const begun = clock.now();
   let sign: string | undefined;
-  /** Whether a ping target answered a moment ago: it need not be asked again before a shot that can't wait. */
+  /** Whether a ping target has just responded, so that an urgent power-off command need not wait for another ping. */
   let isFresh = false;
-  /** When the BMC of the peer was asked, and showed that the peer can't shoot; monotonic ms. */
+  /** The time of the BMC query that showed that the peer cannot fence, monotonic ms. */
   let unopposedAt: Millis = -Infinity;
 
   function elapsed(place: Place): Millis {
@@ -93,12 +94,12 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     return untilTurn(pace(), place, sign !== undefined, elapsed(place));
   }
 
-  /** Time until a shot has landed that the peer may have sent out of turn, as this node did not feed its watchdog. */
-  function owedForStandstill(): Millis {
+  /** If this node did not feed its watchdog, the peer may have fenced early. Returns the time until that takes effect. */
+  function delayAfterStall(): Millis {
     return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());
   }
 
-  /** Whether a shot may leave out of turn. This node has fed since before it asked, so the peer can't find the same of it. */
+  /** Whether this node may fence early. It has fed its watchdog since before the query, so the peer cannot do so too. */
   function isUnopposed(): boolean {
     return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeShot() <= unopposedAt;
   }
@@ -117,15 +118,17 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     const found = await findUnfed({ read: deps.readPeerTimer, silence: peerSilence, timing, clock }, cancel);
     unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
     if (typeof found === 'object' && isUnopposed())
-      return `it has not fed the watchdog of its BMC for ${inSeconds(found.unfedFor)}, so it shoots nobody`;
+      return `it has not fed its BMC watchdog for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
     if (found !== undefined) deps.delayKept(typeof found === 'string' ? found : TOO_OLD);
     return undefined;
   }
 
   function whyWait({ place, why }: Turn, delay: Millis): string {
-    if (sign !== undefined) return `lets the other go first: ${sign}`;
+    if (sign !== undefined) return `yielding to the peer because ${sign}`;
     const isLate = place === 'first' && delay > deps.grace();
-    return isLate ? 'comes too late for its own turn: the other node, if it lives, may be shooting now' : why;
+    return isLate
+      ? 'this node missed its slot in the fence race, and the peer may be fencing now if it is alive'
+      : why;
   }
 
   const turn = (): Turn => raceTurn({ ...deps, config: config() });
@@ -138,20 +141,20 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     },
     delay() {
       const mine = turn();
-      const [owed, inTurn] = [owedForStandstill(), left(mine.place)];
-      const why = owed > inTurn ? STOOD_STILL : whyWait(mine, inTurn);
+      const [owed, inTurn] = [delayAfterStall(), left(mine.place)];
+      const why = owed > inTurn ? STALLED : whyWait(mine, inTurn);
       const delay = Math.max(owed, inTurn);
       return { delay, why, ...(delay > 0 && { shortcut }) };
     },
     async againPermitted() {
       const { place } = turn();
       if (place === 'first') await pause(clock, untilOthersTurnIsOver(pace(), elapsed(place)));
-      const owed = owedForStandstill();
+      const owed = delayAfterStall();
       if (owed > 0) await pause(clock, owed);
     },
     async permit(cancel) {
       const { place } = turn();
-      const wait = (): Millis => (isUnopposed() ? 0 : Math.max(owedForStandstill(), left(place)));
+      const wait = (): Millis => (isUnopposed() ? 0 : Math.max(delayAfterStall(), left(place)));
       for (let ms = wait(); ms > 0 && !cancel.aborted; ms = wait())
         await pause(clock, Math.max(ms, 1), cancel);
       const isKnown = isFresh && place === 'first';
@@ -162,25 +165,25 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 }
 
 /**
- * Reads the watchdog timer of the peer's BMC during a race, until it shows whether the peer can shoot. Resolves with the
- * reading that shows the peer unable to shoot, or with why none does. Undefined where nobody expects one: the peer feeds
- * no such timer, or the wait is over.
+ * Reads the peer's BMC watchdog timer during a race, until it shows whether the peer can fence. Resolves with the
+ * reading that proves the peer cannot, or with the reason why there is no proof. Resolves with undefined if the peer
+ * feeds no such timer or the wait is over.
  */
 export async function findUnfed(
   deps: PeerWatchdogDeps,
   cancel: AbortSignal,
 ): Promise<Unfed | string | undefined> {
   let why: string | undefined;
-  for (let reading = 0; reading < MOST_READINGS; reading += 1) {
+  for (let reading = 0; reading < MAX_READINGS; reading += 1) {
     if (cancel.aborted || deps.silence() === undefined) return undefined;
     const askedAt = deps.clock.now();
     const timer = await deps.read(cancel);
     const silence = deps.silence();
     if (silence === undefined) return undefined;
-    if (typeof timer === 'string') return cancel.aborted ? 'its BMC has not answered in time' : timer;
+    if (typeof timer === 'string') return cancel.aborted ? 'its BMC did not respond in time' : timer;
     const verdict = judgeTimer(timer, silence, deps.timing());
     if (verdict.kind === 'unfed') return { unfedFor: verdict.unfedFor, askedAt };
-    why = `it was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat came ${inSeconds(silence.silentFor)} ago`;
+    why = `the watchdog was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat arrived ${inSeconds(silence.silentFor)} ago`;
     if (verdict.kind === 'no-proof') break;
     await pause(deps.clock, verdict.wait, cancel);
   }

@@ -1,6 +1,6 @@
 /**
- * Weights of two nodes in the race for the fence device, and the time that a shot takes, from the replicated ledger, so
- * that both sides of a split compute them from the same record. Pure.
+ * Computes the fencing priorities of two nodes and the duration of a power-off. Both come from the replicated ledger,
+ * so that the two sides of a split get the same results.
  */
 
 import { slowDevice } from '#src/cluster/ledger/device-records.ts';
@@ -16,26 +16,27 @@ export interface RaceInput {
   readonly config: ClusterConfig;
   readonly self: NodeId;
   readonly peer: NodeId;
-  /** Ledger as stored here. */
+  /** The locally stored ledger. */
   readonly ledger: Ledger;
-  /** Ledger without a change that the peer may not have stored; only on the coordinator. */
+  /** The ledger without a change that the peer may not have stored. Set only on the coordinator. */
   readonly ledgerBeforeDoubt: Ledger | undefined;
   /**
-   * Whether the peer has not heard this daemon yet, as each may know of a time when it went on alone, and the loss may be older than
-   * this daemon; or whether the ledger is lost, and with it who carries more.
+   * Whether this node's information may be incomplete. Either the ledger, and with it the priorities, has been lost, or
+   * the peer has not received a heartbeat from this daemon yet. In the latter case each node may have run alone for a
+   * while, and the loss may predate this daemon.
    */
   readonly knowsLittle: boolean;
 }
 
-/** Sum over the node's services: one for each, plus its priority. One that migrates still counts at its source. */
+/** Each of the node's services adds one plus its priority. A migrating service is counted at its source. */
 export function weightOf(config: ClusterConfig, ledger: Ledger, node: NodeId): number {
   const owned = config.services.filter(({ id }) => serviceEntry(ledger, id)?.owner === node);
   return owned.reduce((sum, { priority }) => sum + 1 + Math.max(0, priority), 0);
 }
 
 /**
- * Turn of this node in the race. Only the coordinator can be one change ahead of the other side; when that change
- * decides who goes first, the sides may disagree, and the coordinator takes the turn that neither of the two can have.
+ * Returns this node's slot in the race. Only the coordinator can be one change ahead of its peer. If that change
+ * decides who fences first, the nodes may disagree, so the coordinator takes a slot that the peer cannot have.
  */
 export function raceTurn(input: RaceInput): Turn {
   const { config, self, peer, ledgerBeforeDoubt } = input;
@@ -44,13 +45,13 @@ export function raceTurn(input: RaceInput): Turn {
       { id: self, weight: weightOf(config, ledger, self) },
       { id: peer, weight: weightOf(config, ledger, peer) },
     );
-  // The peer may know as little, when both daemons have just been started.
+  // The peer may be equally uncertain if both daemons have just started.
   const place = self < peer ? 'unsure' : 'last';
-  const unsure = (why: string): Turn => ({ place, why: `lets the other go first: ${why}` });
+  const unsure = (why: string): Turn => ({ place, why: `yielding to the peer because ${why}` });
   const turn = turnBy(input.ledger);
-  if (input.knowsLittle) return unsure('it may not know what was before its start, and the other may');
+  if (input.knowsLittle) return unsure('this node may have missed changes from before its daemon started');
   const isSure = ledgerBeforeDoubt === undefined || turnBy(ledgerBeforeDoubt).place === turn.place;
-  return isSure ? turn : unsure('it may not know of the last change of who carries more');
+  return isSure ? turn : unsure('the peer may have missed the last change in fencing priority');
 }
 
 export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
@@ -68,7 +69,7 @@ export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
   };
 }
 
-/** Longest time that the node's power took to go off in any fence of the ledger. */
+/** The longest time that the node took to power off in any recorded fence. */
 function offTime(ledger: Ledger, node: NodeId): Millis {
   const seen = fenceRecords(ledger).flatMap(({ record }) => (record.node === node ? seenOff(record) : []));
   return seen.length === 0 ? UNSEEN_OFF_MS : Math.max(...seen);
@@ -77,7 +78,7 @@ function offTime(ledger: Ledger, node: NodeId): Millis {
 function seenOff({ state, alreadyOff, offMs, began, ended, agentMs }: FenceRecord): readonly Millis[] {
   if (state !== 'fenced' || alreadyOff === true || agentMs === undefined) return [];
   if (offMs !== undefined) return [offMs];
-  // Older versions noted only the whole fence, with what it waited before the shot.
+  // Older versions recorded only the duration of the whole fence, including its delay.
   const whole = (ended ?? began) - began;
   return whole > 0 && whole < UNSEEN_OFF_MS ? [whole] : [];
 }
@@ -86,7 +87,7 @@ function skewOf({ keepalive }: HeartbeatConfig): Millis {
   return 2 * keepalive;
 }
 
-/** Silence after which a peer counts as dead. A daemon that its kernel calls dead races nobody. */
+/** The time without heartbeats after which a peer is dead. A daemon that its kernel reports dead cannot race. */
 export function silenceOf({
   deadtime,
   warntime,
@@ -98,20 +99,21 @@ export function silenceOf({
 export interface LossTimes {
   /** How long this node has known of the loss. */
   readonly knownFor: Millis;
-  /** When the peer was last heard on any link, ms ago. */
+  /** The time since the peer's last heartbeat on any link. */
   readonly silentFor: Millis;
-  /** How long the peer has not heard this node, as far as known; undefined when it never did. */
+  /** The time since the peer last received a heartbeat from this node, as far as known. Undefined if it never did. */
   readonly unheardFor: Millis | undefined;
-  /** A new daemon of the peer is heard that has not heard this node. */
+  /** A new daemon on the peer is sending heartbeats, but has not received any from this node. */
   readonly restarted: boolean;
 }
 
 /**
- * How long ago the loss was, for the node in that place. Both sides count from the same last heartbeats. The first one
- * takes the earliest time at which the other can have noticed; any other counts from the peer's last heartbeat, also
- * from one that comes while it waits: the peer is alive then, may have heard this node as lately, and notices the loss
- * as much later. A peer whose daemon has restarted since, and hears nothing, counts from that restart, and so does this
- * node. At most a deadtime: a peer whose device does not work holds up nobody for ever.
+ * Returns the time since the loss, for a node in the given slot. Both sides count from the same last heartbeats.
+ *
+ * The first node assumes the earliest time at which the peer can have detected the loss. A node in any other slot
+ * counts from the peer's last heartbeat, even one that arrives during the wait: the peer is then alive, and may detect
+ * the loss that much later. If the peer's daemon has restarted and receives nothing, both nodes count from the restart.
+ * The correction is limited to one deadtime, so that a peer with a broken device cannot delay fencing indefinitely.
  */
 export function sinceLoss(heartbeat: HeartbeatConfig, place: Place, times: LossTimes): Millis {
   const { knownFor, silentFor, unheardFor } = times;

@@ -1,13 +1,13 @@
 /**
- * Nodes whose own watchdog resets them (`<method name="self">`): the coordinator's wait until that must have happened.
+ * Waits on the coordinator until a node with `<method name="self">` must have been reset by its own watchdog.
  *
- * Such a node feeds its watchdog only while a majority echoes heartbeats that it sent within its patience
- * (watchdog-policy.ts). So when no member of a majority has echoed it for patience + twice its timeout, it has been
- * reset, or it had nothing left that runs. All members are asked at once, and the time that the asking takes is taken
- * off their answers: then there was a span of that length in which none of them echoed it. Twice, because a restarted
- * daemon may open the watchdog once without a majority, which feeds it (watchdog-controller.ts).
+ * Such a node feeds its watchdog only while a majority echoes heartbeats that are less than `patience` old
+ * (watchdog-policy.ts). If no member of a majority has echoed it for `patience` plus twice its timeout, it has been
+ * reset or was running nothing. The timeout is doubled because a restarted daemon may open the watchdog once without a
+ * majority, which feeds it (watchdog-controller.ts). All members are queried concurrently, and the duration of the
+ * query is subtracted from their replies. The result is a period in which none of them echoed the node.
  *
- * Fence devices of the node are used meanwhile; whichever is first proves it.
+ * The node's fence devices are tried in parallel, and the first proof wins.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -26,16 +26,16 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly view: View;
   readonly ledger: Ledger;
   readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
-  /** How long the member has not echoed the node; undefined when it does not say. */
+  /** The time since the member last echoed the node. Undefined if the member does not report it. */
   readonly echoAge: (member: Member, node: NodeId) => Promise<Millis | undefined>;
 }
 
 interface Silence {
-  /** ms in which no member echoed the node. */
+  /** The time for which no member has echoed the node. */
   readonly span: Millis;
-  /** Member that echoed it last. */
+  /** The member that echoed it last. */
   readonly by: NodeId;
-  /** ms in which this node did not echo it. */
+  /** The time for which this node has not echoed it. */
   readonly own: Millis;
 }
 
@@ -44,7 +44,7 @@ export interface SelfFenceTimeouts {
   stop(): void;
 }
 
-/** Deadtimes in which a lost node that is heard can come back; after them it is echoed no more. */
+/** How many deadtimes a lost node that sends heartbeats has to rejoin. After that it is no longer echoed. */
 const DEADTIMES_TO_RETURN = 3;
 
 export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceTimeouts {
@@ -53,11 +53,11 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
 
   async function silentSpan(node: NodeId): Promise<Silence> {
     const asked = clock.now();
-    const said = await Promise.all(
+    const replies = await Promise.all(
       view.members.map(async (member) => ({ by: member.id, ms: await deps.echoAge(member, node) })),
     );
     const took = clock.now() - asked;
-    const spans = said.map(({ by, ms }) => ({ by, span: ms === undefined ? 0 : ms - took }));
+    const spans = replies.map(({ by, ms }) => ({ by, span: ms === undefined ? 0 : ms - took }));
     const least = spans.reduce((a, b) => (b.span < a.span ? b : a));
     return { ...least, own: spans.find(({ by }) => by === deps.self)?.span ?? 0 };
   }
@@ -66,21 +66,21 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     const terms = countedOn(ledger, node);
     const name = deps.nodeName(node);
     if (terms === undefined) {
-      const words = `${name} has not told that its watchdog is armed, so time proves nothing of it`;
-      fences.awaitingTimeout(node, words, null, false);
+      const message = `${name} has not reported an armed watchdog, so a timeout cannot prove that it is off`;
+      fences.awaitingTimeout(node, message, null, false);
       return;
     }
     const { deadtime, keepalive } = deps.config().heartbeat;
     const { witness } = deps.config().quorum;
     const needed = resetWithin(terms);
     const began = clock.now();
-    /** Since when this node itself hears it, monotonic ms. */
+    /** Since when this node has been receiving the target's heartbeats, monotonic ms. */
     let heardSince: Millis | undefined;
-    let told: Told = 'nothing';
+    let recorded: WaitState = 'nothing';
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
-      // The witness's vote may have been the other side's until this view had it.
+      // The other side may have held the witness's vote until this view obtained it.
       const left = Math.max(
         needed - span,
         witness === undefined ? 0 : 2 * terms.timeout - (clock.now() - began),
@@ -93,15 +93,15 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       if (own >= deadtime) heardSince = undefined;
       else heardSince ??= clock.now();
       const isOverdue = clock.now() - (heardSince ?? began) > DEADTIMES_TO_RETURN * deadtime;
-      const next = tellNext(told, isHeard, isOverdue);
-      if (next !== told) {
-        told = next;
-        const words = textFor(told, name, deps.nodeName(by));
+      const next = nextState(recorded, isHeard, isOverdue);
+      if (next !== recorded) {
+        recorded = next;
+        const message = textFor(recorded, name, deps.nodeName(by));
         fences.awaitingTimeout(
           node,
-          words,
-          told === 'heard' ? null : clock.wall() + left,
-          told === 'unanswered',
+          message,
+          recorded === 'heard' ? null : clock.wall() + left,
+          recorded === 'unanswered',
         );
       }
       await pause(clock, Math.max(keepalive, isHeard ? 0 : Math.min(left, deadtime)), stopped.signal);
@@ -116,28 +116,28 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
   };
 }
 
-/** State of the wait that was recorded last. */
-type Told = 'nothing' | 'silent' | 'heard' | 'unanswered';
+/** The last recorded state of the wait. */
+type WaitState = 'nothing' | 'silent' | 'heard' | 'unanswered';
 
-function tellNext(told: Told, isHeard: boolean, isOverdue: boolean): Told {
-  if (told === 'unanswered') return told;
+function nextState(recorded: WaitState, isHeard: boolean, isOverdue: boolean): WaitState {
+  if (recorded === 'unanswered') return recorded;
   if (!isHeard) return 'silent';
   return isOverdue ? 'unanswered' : 'heard';
 }
 
-function textFor(told: Told, name: string, by: string): string {
-  switch (told) {
+function textFor(recorded: WaitState, name: string, by: string): string {
+  switch (recorded) {
     case 'heard':
-      return `${by} still hears ${name}: it may come back`;
+      return `${by} still receives heartbeats from ${name}, which may rejoin`;
     case 'unanswered':
-      return `${name} is heard and does not come back: nobody answers it any more, so that its watchdog resets it`;
+      return `${name} sends heartbeats but has not rejoined; they are no longer acknowledged, so that its watchdog resets it`;
     case 'silent':
     case 'nothing':
-      return `its watchdog resets ${name} meanwhile, unless it runs nothing`;
+      return `${name} will be reset by its watchdog, unless it is running nothing`;
   }
 }
 
 function evidence({ patience, timeout }: WatchdogTerms, span: Millis): string {
   const seconds = (ms: Millis): string => `${Math.round(ms / 100) / 10} s`;
-  return `no member has answered it for ${seconds(span)}, and it feeds its watchdog (${seconds(timeout)}) for ${seconds(patience)} at most without an answer`;
+  return `no member has acknowledged its heartbeats for ${seconds(span)}, and it stops feeding its watchdog (timeout ${seconds(timeout)}) after ${seconds(patience)} without an acknowledgment`;
 }

@@ -1,4 +1,4 @@
-/** Fences as status shows them: the history, and what is waited for while a node is lost. Pure. */
+/** The fencing part of status: the history, and the waits for lost nodes. */
 
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -53,7 +53,7 @@ export function fenceHistory({
     }));
 }
 
-/** Waits for lost nodes: what each fence does or has met, and what ends the wait. */
+/** One wait per lost node, with the progress or error of its fence and what ends the wait. */
 export function fenceWaits(input: FenceStatusInput): readonly Condition[] {
   const lost = input.config.nodes.filter(({ id }) => nodeRecord(input.ledger, id).standing === 'lost');
   return lost.map((node) => fenceWait(node, input));
@@ -106,7 +106,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   });
 }
 
-/** What a person can do: bring the nodes together, or confirm that this one is off. */
+/** The operator's options: reconnect the nodes, or confirm that the lost node is off. */
 export function byHand(
   id: NodeId,
   run: FenceRecord | undefined,
@@ -118,10 +118,10 @@ export function byHand(
   const power = signOfPower(id, input);
   if (power === undefined || signOfLife(id, input) !== undefined)
     return power === undefined ? [] : [power.wayOut];
-  // A fence that is under way needs nobody.
+  // A fence in progress needs no operator.
   if (run?.attempts === 0 && run.state !== 'waiting') return [];
   return [
     power.wayOut,
-    advise`switch ${name} off by hand: once it has no power, picket status names the command that confirms it`,
+    advise`power off ${name} manually; picket status then shows the command to confirm that it is off`,
   ];
 }

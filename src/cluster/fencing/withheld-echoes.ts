@@ -1,6 +1,6 @@
 /**
- * Withholds echoes from a lost node that is heard but can't come back, so that its own watchdog resets it, and tells
- * the coordinator for how long this node has not echoed it. Pure, but for reading that time.
+ * Withholds echoes from a lost node that sends heartbeats but cannot rejoin, so that its own watchdog resets it. Also
+ * reports to the coordinator how long ago this node last echoed it.
  */
 
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -11,18 +11,18 @@ import type { Ledger, Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
 /**
- * Whether the ledger here says that the node is lost and no longer echoed. That binds only members of a view with
- * quorum, as only such a view counts anybody out: two nodes that had each other counted out, and have both left their
- * views since, must hear each other again.
+ * Whether the local ledger lists the node as lost and no longer echoed. This binds only members of a quorate view,
+ * because only such a view can exclude a node. Two nodes that excluded each other and have both left their views since
+ * must be able to reconnect.
  */
 export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boolean {
   const { standing, incarnation: lost } = nodeRecord(ledger, id);
-  // A later boot runs nothing of what was lost, and may come in.
+  // After a reboot the node runs none of its old services, so it may join.
   if (standing !== 'lost' || lost?.boot !== incarnation.boot) return false;
   return lastFenceOf(ledger, id)?.record.unanswered === true;
 }
 
-/** Answers only the coordinator of the view that is active here: the answer counts in that view. */
+/** Replies only to the coordinator of the locally active view, because the reply is valid only in that view. */
 export function reportEchoAge(
   { agreement, echoing }: Pick<Membership, 'agreement' | 'echoing'>,
   from: Member,
@@ -32,7 +32,7 @@ export function reportEchoAge(
   const isItsOwn = view !== undefined && sameEpoch(view.epoch, epoch) && epoch.proposer === from.id;
   if (!isItsOwn || !includesMember(view.members, from))
     return { type: 'refused', reason: 'not the coordinator of the active view', promised: 0 };
-  // Only the lost boot's watchdog matters: echoes to another boot don't feed it.
+  // Only the watchdog of the lost boot matters, and echoes to another boot do not feed it.
   const { incarnation } = nodeRecord(agreement.ledger, node);
   return {
     type: 'silent',

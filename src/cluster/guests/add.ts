@@ -1,4 +1,4 @@
-/** `picket guest add`: checks what speaks against the guest, adds it to cluster.xml, and pushes that. */
+/** `picket guest add`: checks the guest for problems, adds it to cluster.xml, and pushes the result. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
@@ -14,7 +14,7 @@ export interface AddingDeps {
   readonly config: () => ClusterConfig;
   readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact'>;
   readonly agents: AgentRegistry;
-  /** Report of all nodes about the guest; undefined without one. */
+  /** Collects the report about the guest from all nodes. Undefined if there is none. */
   readonly look: () => Promise<GuestReport | undefined>;
 }
 
@@ -23,31 +23,31 @@ const NOTHING = { problems: [], report: null, diff: [], digest: '' } as const;
 /** Never rejects. */
 export async function addGuestToCluster(deps: AddingDeps, command: GuestAddCommand): Promise<GuestAddResult> {
   const { name } = command;
-  const odd = Object.keys(command.attributes ?? {}).find((key) => !/^[a-z_][a-z0-9_]*$/.test(key));
-  if (odd !== undefined) return refuse(`"${odd}" is no name of an attribute`);
+  const invalid = Object.keys(command.attributes ?? {}).find((key) => !/^[a-z_][a-z0-9_]*$/.test(key));
+  if (invalid !== undefined) return refuse(`"${invalid}" is not a valid attribute name`);
   const holder = guestsOf(deps.config()).get(name);
-  if (holder !== undefined) return refuse(`${name} is in cluster.xml already: ${holder.service}`);
+  if (holder !== undefined) return refuse(`${name} is already in cluster.xml (${holder.service})`);
   const { localConfig } = deps.configManager();
   const { configuration: file } = await localConfig.reread();
   const { current } = localConfig;
   if (file !== undefined && file.digest !== current.digest)
     return refuse(
-      'cluster.xml on this node is not the version in force: put it in force first (picket config push), or take the other one (picket config show)',
+      'cluster.xml on this node differs from the active version. Apply it first (picket config push), or replace it with the active version (picket config show)',
     );
   const report = await deps.look();
   const { xmlfile, path } = command.attributes ?? {};
-  // A guest with a definition of its own need not be known to any libvirt yet.
+  // A guest with its own definition file does not have to be defined in any libvirt yet.
   if (report?.on.length === 0 && (xmlfile ?? path) === undefined)
-    return refuse(against(report, [])[0] ?? '', { report });
+    return refuse(errorsIn(report, [])[0] ?? '', { report });
   const allowed = eligible(deps, command);
   const problems = [
-    ...unable(deps, command),
+    ...missingAgents(deps, command),
     ...(report === undefined
-      ? ['nobody told anything']
-      : [...against(report, allowed), ...astray(report, allowed)]),
+      ? ['no node returned a report']
+      : [...errorsIn(report, allowed), ...outsideDomain(report, allowed)]),
   ];
   const edited = addGuest(current.text, edit(command));
-  if ('problem' in edited) return refuse(`cluster.xml can't be added to: ${edited.problem}`);
+  if ('problem' in edited) return refuse(`cannot add the guest to cluster.xml: ${edited.problem}`);
   const shown = addGuest(maskSecrets(current.text, secretAttributes(deps.agents)), edit(command));
   const digest = checksum(edited.text);
   const found = { report: report ?? null, diff: 'diff' in shown ? shown.diff : [], digest };
@@ -55,13 +55,13 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   const wrong = [...(change.errors ?? []), ...change.objections];
   const all = [...problems, ...wrong];
   if (wrong.length > 0 || (problems.length > 0 && command.force !== true)) {
-    const wayOut = wrong.length > 0 ? '' : '; --force adds it all the same';
-    return refuse(`${name} is not added${wayOut}`, { ...found, problems: all });
+    const remedy = wrong.length > 0 ? '' : '; use --force to add it anyway';
+    return refuse(`${name} was not added${remedy}`, { ...found, problems: all });
   }
   if (command.dryRun)
     return { ...found, problems: all, ok: true, code: 'SUCCESS', message: `${name} can be added` };
   if (command.expect !== undefined && command.expect !== digest)
-    return refuse('cluster.xml has changed since the difference was shown: try again', found, 'AGAIN');
+    return refuse('cluster.xml has changed since the diff was shown; try again', found, 'AGAIN');
   const why = `guest ${name} added`;
   const pushed = await deps.configManager().apply({ text: edited.text, who: command.who, why });
   return {
@@ -85,26 +85,26 @@ function eligible({ config }: AddingDeps, { domain }: GuestAddCommand): readonly
   return nodes.filter(({ id }) => members?.includes(id) ?? true).map(({ name }) => name);
 }
 
-/** Problems of a guest that runs outside its failover domain: it would have to move at once. */
-function astray({ on }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
+/** The problems of a guest that is running outside its failover domain. */
+function outsideDomain({ on }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
   return on
     .filter(({ node, state }) => state !== 'off' && !eligibleNodes.includes(node))
     .map(
       ({ node }) =>
-        `it runs on ${node}, which its failover domain does not allow: it would move away at once`,
+        `it is running on ${node}, which is outside its failover domain, so it would be moved immediately`,
     );
 }
 
-/** Resource types that this version can't start: the guest would be left alone. */
-function unable({ agents }: AddingDeps, { drbd }: GuestAddCommand): readonly string[] {
+/** The problems of resource types that this version has no agent for. */
+function missingAgents({ agents }: AddingDeps, { drbd }: GuestAddCommand): readonly string[] {
   const types = drbd.length > 0 ? ['vm', 'drbd'] : ['vm'];
   return types
     .filter((type) => agents.find(type) === undefined)
-    .map((type) => `this version of Picket has no agent for ${type}: nobody would look after the guest`);
+    .map((type) => `this version of Picket has no agent for ${type}, so the guest would not be managed`);
 }
 
-/** Errors in the report, one line each, with the way out. */
-function against({ findings, nodes }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
+/** The errors in the report, one line each, with their remedies. */
+function errorsIn({ findings, nodes }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
   const errors = (list: readonly Finding[], where: string): readonly string[] =>
     list
       .filter(({ severity }) => severity === 'error')

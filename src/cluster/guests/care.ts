@@ -1,6 +1,6 @@
 /**
- * The work of a node around the operations of the `vm` agent. It notes for libvirt's hook what this daemon starts, brings
- * a guest up to date before it starts, and records the guest's state before it stops or moves.
+ * The cluster's work around the operations of the `vm` agent. It records this daemon's starts for libvirt's hook, updates
+ * a guest before it starts, and records the guest's state before it stops or moves.
  */
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -29,7 +29,7 @@ export interface GuestCareDeps {
   readonly notes: GuestNotes;
   readonly synchronizer: Pick<Synchronizer, 'sync' | 'exclusive'>;
   readonly peers: Pick<Peers, 'collect'>;
-  /** The other member whose libvirt runs the guest now, as far as members answer; undefined for none. Never rejects. */
+  /** The other member whose libvirt runs the guest, among the members that respond, if any. Never rejects. */
   readonly runsOn: (guest: string) => Promise<string | undefined>;
   readonly ports: SyncDeps['ports'];
 }
@@ -39,9 +39,9 @@ export interface NodeGuestCare extends GuestCare {
   follow(): void;
 }
 
-/** Why a guest may not start here: it runs on that node. */
+/** The reason for refusing to start a guest that is running on another node. */
 export function runsThere(node: string): string {
-  return `runs on ${node}, where somebody has started it or moved it by hand`;
+  return `is already running on ${node}, where it was started or moved manually`;
 }
 
 /** How long a start waits for a libvirt that may be restarting. */
@@ -60,12 +60,12 @@ interface StartPlan {
 export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
   const { notes, synchronizer, peers, ports } = deps;
   const { clock } = ports;
-  /** Guests that the hook lets in for a live migration. */
-  const coming = new Set<string>();
+  /** The guests that the hook admits for an incoming live migration. */
+  const incoming = new Set<string>();
 
   async function update({ resource: { name }, service, cancel }: Operation): Promise<SyncResult> {
     const lastOwner = serviceEntry(deps.ledger(), service)?.lastOwner ?? 0;
-    // A guest that has never run in the cluster starts as this node has it, if it has it.
+    // A guest that has never run in the cluster starts with this node's definition, if there is one.
     if (lastOwner === 0) await synchronizer.sync(name, 'flush');
     const outdated = await peers.collect(name);
     if (outdated !== undefined) return { outdated, problems: [] };
@@ -126,7 +126,7 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
       const began = clock.now();
       await notes.admit(name, 'start');
       try {
-        // The coordinator has looked for a guest that is alone in its service (services/order-runner.ts).
+        // If the guest is the only resource of its service, the coordinator has probed for it (services/order-runner.ts).
         const there = isAlone(operation) ? undefined : await deps.runsOn(name);
         const plan = there === undefined ? await planStart(operation) : `it ${runsThere(there)}`;
         if (typeof plan === 'string') return refused(plan);
@@ -160,17 +160,17 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
         : refused(`cannot migrate a guest with snapshots: ${error}`);
     },
     async beforeComing({ resource: { name } }) {
-      if (coming.has(name)) return;
-      coming.add(name);
+      if (incoming.has(name)) return;
+      incoming.add(name);
       await notes.admit(name, 'coming');
     },
     follow() {
       void notes.managed(deps.config());
       const guests = guestsOf(deps.config());
-      for (const name of coming) {
+      for (const name of incoming) {
         const entry = serviceEntry(deps.ledger(), guests.get(name)?.service ?? '');
         if (entry?.state === 'migrating' && entry.migration?.to === deps.self) continue;
-        coming.delete(name);
+        incoming.delete(name);
         void notes.done(name, 'coming');
       }
     },

@@ -1,7 +1,7 @@
 /**
- * Commands of operators about the guests of the whole cluster: asks all members what libvirt knows there and which of
- * them could run which guest, and adds a guest to cluster.xml. Any member may be asked: nothing is decided here that
- * the ledger would have to know.
+ * Operator commands for the guests of the whole cluster. They list the guests in each member's libvirt, check which
+ * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision that
+ * belongs in the ledger.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
@@ -36,19 +36,19 @@ export interface GuestCommandsDeps
   readonly self: NodeId;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  /** Fence tests: they answer the members' other questions. */
+  /** The fence tests, which handle the remaining queries from members. */
   readonly tests: () => Pick<FenceTests, 'answer'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
 
 export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
-  /** Answers another member, also about fences. Never rejects. */
+  /** Handles a query from another member, including queries about fencing. Never rejects. */
   answer(question: GuestQuestion | FenceQuestion, argument: unknown): Promise<object>;
   waits(): readonly Condition[];
 }
 
-const LIST_WITHIN: Millis = 60_000;
-const FIT_WITHIN: Millis = 180_000;
+const LIST_TIMEOUT: Millis = 60_000;
+const FIT_TIMEOUT: Millis = 180_000;
 
 export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   const { clock } = deps.ports;
@@ -85,39 +85,40 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     question: GuestQuestion,
     argument: object,
     timeout: Millis,
-    nothing: T,
+    empty: T,
   ): Promise<
     readonly (T & { readonly node: string; readonly problem: string; readonly absence?: Absence })[]
   > {
     const members = deps.membership().agreement.activeView?.members ?? [];
     return Promise.all(
       deps.config().nodes.map(async ({ id, name: node }) => {
-        const told = (absence: Absence, problem: string) => ({ ...nothing, node, problem, absence });
+        const absent = (absence: Absence, problem: string) => ({ ...empty, node, problem, absence });
         const member = members.find((one) => one.id === id);
-        if (member === undefined) return told('not-member', 'it is no member now');
+        if (member === undefined) return absent('not-member', 'it is not currently a member');
         const reply =
           id === deps.self
             ? await answerHere(question, argument)
             : await deps.rpc().ask(member, question, argument, timeout);
-        if (reply instanceof Error) return told('no-response', `it did not answer: ${reply.message}`);
+        if (reply instanceof Error) return absent('no-response', `it did not respond: ${reply.message}`);
         const isRefusal = typeof (reply as { readonly code?: unknown }).code === 'string';
-        if (isRefusal) return told('too-old', "it runs a version of Picket that can't tell");
-        return { ...nothing, problem: '', ...(reply as T), node };
+        if (isRefusal)
+          return absent('too-old', 'it runs a version of Picket that does not support this query');
+        return { ...empty, problem: '', ...(reply as T), node };
       }),
     );
   }
 
-  /** `wish`: settings of a guest that is not in cluster.xml yet. */
-  async function lookAt(
+  /** `settings` applies to a guest that is not in cluster.xml yet. */
+  async function inspect(
     names: readonly string[],
-    wish: Pick<GuestAddCommand, 'drbd' | 'attributes'> = { drbd: [] },
+    settings: Pick<GuestAddCommand, 'drbd' | 'attributes'> = { drbd: [] },
   ): Promise<GuestsResult> {
-    const hosts = await askAll<HostGuests>('guests-here', {}, LIST_WITHIN, {
+    const hosts = await askAll<HostGuests>('guests-here', {}, LIST_TIMEOUT, {
       problem: '',
       guests: [],
     });
     const services = guestsOf(deps.config());
-    // A guest may also be given by the name of its service.
+    // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
     const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
     const wanted = [...new Set(all)].toSorted();
@@ -126,15 +127,15 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const { definition, runningCpu } = definedBy(name, hosts) ?? {};
       if (definition === undefined) return [];
       const kept = services.get(name);
-      const attributes = kept?.resource.attributes ?? wish.attributes ?? {};
-      const drbd = kept?.drbd ?? wish.drbd;
+      const attributes = kept?.resource.attributes ?? settings.attributes ?? {};
+      const drbd = kept?.drbd ?? settings.drbd;
       const volumes = kept?.volumes ?? [];
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
     const fits: readonly NodeFits[] = await askAll<Partial<HostFits>>(
       'guests-fit-here',
       { guests },
-      FIT_WITHIN,
+      FIT_TIMEOUT,
       {},
     );
     return {
@@ -153,7 +154,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     work: Promise<T>,
   ): Promise<T> {
     const since = clock.wall();
-    const until = since + LIST_WITHIN + FIT_WITHIN;
+    const until = since + LIST_TIMEOUT + FIT_TIMEOUT;
     const wait = condition('guest.inspecting', { added, since, until });
     running.add(wait);
     try {
@@ -164,7 +165,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   return {
-    look: (names) => tracked(undefined, lookAt(names)),
+    look: (names) => tracked(undefined, inspect(names)),
     add: (command) =>
       tracked(
         command,
@@ -172,7 +173,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
           {
             ...deps,
             config: deps.config,
-            look: async () => (await lookAt([command.name], command)).guests[0],
+            look: async () => (await inspect([command.name], command)).guests[0],
           },
           command,
         ),

@@ -1,6 +1,6 @@
 /**
- * Wraps the `vm` agent with the cluster's work around each operation: libvirt's hook lets this daemon's starts pass, and
- * the guest's state is exchanged with the other nodes. The agent itself knows nothing of this.
+ * Wraps the `vm` agent with the cluster's work around each operation: libvirt's hook admits this daemon's starts, and the
+ * guest's state is exchanged with the other nodes. The agent itself is unaware of this.
  */
 import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/agents/agent.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -12,11 +12,11 @@ export interface GuestCare {
   start(operation: Operation, run: Run): Promise<OperationResult>;
   stop(operation: Operation, run: Run): Promise<OperationResult>;
   migrate(operation: Operation, run: Run): Promise<OperationResult>;
-  /** Call this before a live migration to this node; it holds as long as the ledger says so. Never rejects. */
+  /** Admits an incoming live migration for as long as the ledger records it. Never rejects. */
   beforeComing(operation: Operation): Promise<void>;
 }
 
-/** `guestsFolder` absent: nothing is stored here (a simulated node), so the agents stay as they are. */
+/** Without `guestsFolder` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
 export function guardGuests(
   { agents, guestsFolder }: Pick<NodeDeps, 'agents' | 'guestsFolder'>,
   care: () => GuestCare,

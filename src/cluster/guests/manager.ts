@@ -1,4 +1,4 @@
-/** Everything about guests on one node: operators' commands, the guard for libvirt's hook, shared definitions. */
+/** Guest management on one node: operator commands, the guard for libvirt's hook, and shared definitions. */
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -47,21 +47,21 @@ type StateQuestion =
   | typeof SYNC_QUESTION;
 
 export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits'> {
-  /** Answers another member. Never rejects. */
+  /** Handles a query from another member. Never rejects. */
   answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly care: GuestCare;
   /** Call this before anything is started. Never rejects. */
   begin(): Promise<void>;
-  /** As coordinator: a member reports a guest's state. */
+  /** On the coordinator, handles a member's report of a guest's state. */
   told(key: string, text: string): void;
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
   stop(): void;
 }
 
-/** Time for a member to say whether it runs a guest: a start, or libvirt's hook, waits for that. */
-const RUNNING_WITHIN: Millis = 2_000;
+/** The timeout for asking a member whether it runs a guest. A start, or libvirt's hook, waits for the reply. */
+const RUNNING_TIMEOUT: Millis = 2_000;
 
 export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const { node } = deps;
@@ -73,33 +73,33 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const commands = createGuestCommands({ ...deps, self: self.id, agents: node.agents, ports: node.ports });
-  // Without this folder nothing is stored, and nobody calls `care`.
+  // Without this directory nothing is stored, and `care` is never called.
   const state = node.guestsFolder;
-  const folders = { state: state ?? '', run: `${node.runFolder}/guests` };
-  const notes = createGuestNotes(files, folders, node.log);
+  const directories = { state: state ?? '', run: `${node.runFolder}/guests` };
+  const notes = createGuestNotes(files, directories, node.log);
 
   const others = (): readonly Member[] =>
     (agreement().activeView?.members ?? []).filter((one) => !sameMember(one, self));
   /** The records that are being replicated. A second report must not pass the check against the old value. */
   const replicating = new Map<string, Promise<unknown>>();
 
-  /** The other member whose libvirt runs the guest. No answer in time proves nothing: only the ledger counts. */
+  /** The other member whose libvirt runs the guest. A timeout proves nothing, and leaves the decision to the ledger. */
   async function runsOn(guest: string): Promise<string | undefined> {
-    const told = await Promise.all(
+    const replies = await Promise.all(
       others().map(async (member) => {
-        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, RUNNING_WITHIN);
+        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, RUNNING_TIMEOUT);
         const runs = !(answer instanceof Error) && (answer as { readonly runs?: unknown }).runs === true;
         return runs ? [deps.nodeName(member.id)] : [];
       }),
     );
-    return told.flat()[0];
+    return replies.flat()[0];
   }
 
   const { log, ports } = node;
   const nodeName = node.self.name;
   const peers = createPeers({ nodeName, members: others, epoch, ledger, rpc: deps.rpc, clock });
   const store = createTextStore({
-    directory: folders.state,
+    directory: directories.state,
     files,
     ledger,
     guests: () => kept().keys(),
@@ -113,7 +113,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     store,
     peers,
-    baselines: createBaselines(files, folders.state),
+    baselines: createBaselines(files, directories.state),
     ports,
     emit: (event) => node.events.emit(event),
     guests: kept,
@@ -147,18 +147,18 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   }
 
   return {
-    // libvirt quotes addresses of other hosts, some with a password in them.
+    // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     waits: commands.waits,
     async mayStart(guest, coming) {
-      const sight = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };
-      const verdict = mayStartHere(guest, { ...sight, doubt: deps.orderExecutor().doubts() }, coming);
-      // A guest that comes by a migration does run on another node. Ask for others: the ledger does not know of moves
-      // by hand yet.
+      const context = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };
+      const verdict = mayStartHere(guest, { ...context, doubt: deps.orderExecutor().doubts() }, coming);
+      // An incoming guest is expected to be running on another node. For any other start the members are queried,
+      // because the ledger may not reflect a manual move yet.
       const there = verdict.allowed && !coming && kept().has(guest) ? await runsOn(guest) : undefined;
       if (there === undefined) return verdict;
-      return { allowed: false, message: `${guest} ${runsThere(there)}. Look at: picket status` };
+      return { allowed: false, message: `${guest} ${runsThere(there)}. See picket status` };
     },
     async answer(question, argument) {
       const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;

@@ -43,8 +43,8 @@ export interface Peers {
   publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean>;
   publishUsage(guest: string, usage: UsageRecord): Promise<boolean>;
   /**
-   * Has all members record their changes to a guest, and waits until this node's ledger has them. Resolves with the
-   * reason when a member has newer state that this node cannot get.
+   * Makes all members record their changes to a guest, and waits until this node's ledger has them. Resolves with the
+   * reason if a member has newer state that this node cannot get.
    */
   collect(guest: string): Promise<string | undefined>;
   /** The members that run a released version, which copies only definitions. */
@@ -116,7 +116,7 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
       const before = digestsOf(ledger(), guest);
       const ask = async (member: Member): Promise<SyncAnswer> => {
         const answer = await rpc().ask(member, SYNC_QUESTION, { guest }, SYNC_TIMEOUT);
-        // The record from the last stop stands for a member that does not answer.
+        // For a member that does not respond, the record from the last stop is used.
         return answer instanceof Error ? {} : (answer as SyncAnswer);
       };
       const answers = await Promise.all(members().map(ask));

@@ -58,8 +58,8 @@ export async function whyDisksOutdated({
   if (found instanceof Error) return `cannot verify that its disk images are current: ${found.message}`;
   const { kind, target, source, newer } = found;
   return kind === 'overlay'
-    ? `disk ${target} names ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit} and remove any backingStore element of the disk, or move the overlay to another directory to discard that data`
-    : `disk ${target} names ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image and its format with ${edit}, and remove any backingStore element of the disk. Otherwise run: touch ${source}`;
+    ? `disk ${target} refers to ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit} and remove any backingStore element of the disk, or move the overlay to another directory to discard that data`
+    : `disk ${target} refers to ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image and its format with ${edit}, and remove any backingStore element of the disk. Otherwise run: touch ${source}`;
 }
 
 /**

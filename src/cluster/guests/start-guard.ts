@@ -1,7 +1,7 @@
 /**
- * Decides whether a guest may start on this node now. Answers libvirt's hook (packaging/libvirt/picket) when somebody
- * other than this daemon starts one. Refuses on any doubt: a guest that is started by hand on the wrong host destroys
- * its disks. Pure.
+ * Decides whether a guest may start on this node. libvirt's hook (packaging/libvirt/picket) asks when anything other than
+ * this daemon starts a guest. Any doubt leads to a refusal, because a manual start on the wrong host destroys the
+ * guest's disks.
  */
 
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
@@ -19,52 +19,53 @@ export interface GuardSight {
   readonly self: NodeId;
   readonly nodeName: (id: NodeId) => string;
   readonly ledger: Ledger;
-  /** Why this node can't trust what it knows, and may start nothing; undefined when it can. */
+  /** Why this node cannot trust its state and must not start anything. Undefined if it can. */
   readonly doubt: string | undefined;
 }
 
-/** `coming`: the guest is a copy that another host sends by a live migration. */
-export function mayStartHere(guest: string, sight: GuardSight, coming = false): GuestVerdict {
-  const service = guestsOf(sight.config).get(guest)?.service;
+/** `coming` is true for an incoming live migration. */
+export function mayStartHere(guest: string, context: GuardSight, coming = false): GuestVerdict {
+  const service = guestsOf(context.config).get(guest)?.service;
   if (service === undefined) return { allowed: true, message: `${guest} is not in cluster.xml` };
-  const told = (allowed: boolean, said: Advice): GuestVerdict => {
-    return { allowed, ...messageOf(advise`${guest} is kept by Picket as ${service}: ${said}`) };
+  const verdict = (allowed: boolean, reason: Advice): GuestVerdict => {
+    return { allowed, ...messageOf(advise`${guest} is managed by Picket as ${service}: ${reason}`) };
   };
-  const entry = serviceEntry(sight.ledger, service);
-  // Allowed even while this daemon has only just restarted: the source runs the guest, and libvirt lets one of the two
-  // go on.
-  if (coming && entry?.state === 'migrating' && entry.migration?.to === sight.self)
-    return told(true, advise`it is migrating to this node`);
-  if (sight.doubt !== undefined) return told(false, advise`${sight.doubt}. ${LOOK}`);
-  if (entry === undefined) return told(false, advise`the cluster has not placed it yet. ${LOOK}`);
-  const against = situation(service, entry, sight);
-  return told(against === undefined, against ?? advise`it may run on this node, which is its owner`);
+  const entry = serviceEntry(context.ledger, service);
+  // This is allowed even right after a daemon restart, because the source runs the guest and libvirt lets only one of
+  // the two copies continue.
+  if (coming && entry?.state === 'migrating' && entry.migration?.to === context.self)
+    return verdict(true, advise`it is migrating to this node`);
+  if (context.doubt !== undefined) return verdict(false, advise`${context.doubt}. ${SEE_STATUS}`);
+  if (entry === undefined) return verdict(false, advise`the cluster has not placed it yet. ${SEE_STATUS}`);
+  const refusal = whyRefused(service, entry, context);
+  return verdict(refusal === undefined, refusal ?? advise`it may run on this node, which is its owner`);
 }
 
-const LOOK = advise`Look at: ${picket('status')}`;
+const SEE_STATUS = advise`See ${picket('status')}`;
 
-/** Why the guest may not start here, with the right command; undefined when it may. */
-function situation(
+/** Why the guest must not start here, with the command to use instead. Undefined if it may start. */
+function whyRefused(
   service: string,
   entry: ServiceEntry,
   { self, nodeName, config }: GuardSight,
 ): Advice | undefined {
   const own = nodeName(self);
   const { state, owner } = entry;
-  if (needsCleaning(entry)) return advise`it is ${state}: ${whyOf(service, entry, config.nodes)}`;
+  if (needsCleaning(entry))
+    return advise`it is in the ${state} state (${whyOf(service, entry, config.nodes)})`;
   if (owner === self) {
     if (state === 'starting' || state === 'started') return undefined;
-    return advise`it is ${state} on this node. ${LOOK}`;
+    return advise`it is ${state} on this node. ${SEE_STATUS}`;
   }
   const thaw = entry.frozen ? advise`${picket('thaw', service)}, then ` : advise``;
   if (owner !== 0) {
     const there = nodeName(owner);
     const danger = 'a second copy would destroy its disks';
     if (state === 'migrating' && entry.migration?.to === self)
-      return advise`it is on its way here from ${there}, and ${danger}. ${LOOK}`;
+      return advise`it is being migrated here from ${there}, and ${danger}. ${SEE_STATUS}`;
     const live = advise`${picket('migrate', service, own)} (clusvcadm -M ${service} -m ${own})`;
-    const move = advise`${live}, or with a stop: ${picket('relocate', service, own)}`;
-    return advise`it is ${state} on ${there}, and ${danger}. To have it here: ${thaw}${move}`;
+    const move = advise`${live}, or to stop it and restart it here: ${picket('relocate', service, own)}`;
+    return advise`it is ${state} on ${there}, and ${danger}. To migrate it here: ${thaw}${move}`;
   }
   const start = advise`${picket('enable', service, own)} (clusvcadm -e ${service} -m ${own})`;
   if (entry.frozen) return advise`it is ${state} and frozen. To start it: ${thaw}${start}`;

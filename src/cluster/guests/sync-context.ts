@@ -1,4 +1,4 @@
-/** What the steps that synchronize one guest with the cluster have in common. */
+/** The context and helpers shared by the steps that synchronize one guest with the cluster. */
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Files, Host } from '#src/host/ports.ts';
@@ -37,9 +37,9 @@ export interface SyncContext extends SyncDeps {
 }
 
 /** The largest text, in bytes. It must fit into one message between members. */
-const LONGEST = 4 * 1024 * 1024;
-/** Released versions accept no longer definition. */
-const LONGEST_DEFINITION = 256 * 1024;
+const MAX_SIZE = 4 * 1024 * 1024;
+/** Released versions reject larger definitions. */
+const MAX_DEFINITION_SIZE = 256 * 1024;
 
 /** Makes a local text the cluster's newest, in place of the digest `replaces`. Returns the error, if any. */
 export async function publish(
@@ -51,7 +51,7 @@ export async function publish(
   const { guest, store, peers, baselines } = context;
   const digest = checksum(text);
   if (digest !== guestRecord(context.ledger(), guest, part)?.digest) {
-    const limit = part === 'definition' ? LONGEST_DEFINITION : LONGEST;
+    const limit = part === 'definition' ? MAX_DEFINITION_SIZE : MAX_SIZE;
     if (text.length > limit) return `it is larger than ${limit / 1024} KiB`;
     await store.put(part, text);
     if (!(await peers.publish(guest, part, text, replaces ?? '')))

@@ -148,7 +148,7 @@ export async function followLiveDisks(
   const after = await readGuest(virsh, guest);
   if (error !== undefined || after.kind !== 'known')
     throw new Error(error ?? 'libvirt did not confirm the new definition');
-  const message = `The definition of ${guest} named an outdated image for ${targets.join(', ')}. It now names the image in use`;
+  const message = `The definition of ${guest} referred to an outdated image for ${targets.join(', ')}. It now refers to the image in use`;
   context.emit({ name: 'guest.defined', service, node: nodeName, message });
   return after;
 }

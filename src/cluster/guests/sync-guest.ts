@@ -98,7 +98,7 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
   return { local, outdated, unrecorded, problems: problems.filter((one) => one !== undefined), isPending };
 }
 
-/** Whether a migration or a start is changing the guest in libvirt, so that what it shows is no operator's edit. */
+/** Whether a migration or a start is changing the guest in libvirt, so that a difference is not an operator's edit. */
 async function isInTransit(
   context: SyncContext,
   local: LocalGuest | undefined,
@@ -111,7 +111,7 @@ async function isInTransit(
     return context.purpose === 'poll' && (isMigrating || (isOwner && entry.state === 'starting'));
   if (isMigrating) return context.purpose === 'poll' || !isOwner;
   if (isOwner && (ranHere || entry.state === 'started')) return false;
-  // A second copy has booted from older state. While Picket does not manage the guest, it may have been migrated manually.
+  // A second copy has booted from older state. An unmanaged guest, however, may have been migrated manually.
   const isSecondCopy = context.runsOn !== undefined || (!isOwner && entry?.state === 'error');
   if (isSecondCopy && !isUnmanaged(context.ledger(), context.service)) return true;
   // A paused copy that a failed migration left behind may have an empty TPM, so its state must not be recorded.

@@ -1,5 +1,5 @@
 /**
- * Decides which of two definitions of a guest is the newer one, and tracks the images that its disks use. Pure.
+ * Decides which of two definitions of a guest is newer, and tracks the images that its disks use.
  *
  * The merge is three-way, between the local libvirt, the ledger's digest and the baseline (baselines.ts). libvirt reports
  * no event for a snapshot, so its files are polled. Snapshot metadata, UEFI variables and the TPM belong to the node that

@@ -22,11 +22,11 @@ import { outdatedDisks } from './sync-rules.ts';
 import type { SynchronizerDeps } from './synchronizer.ts';
 
 export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
-  /** Sets a standing warning of this node, or clears it. */
+  /** Sets or clears a persistent warning for this node. */
   readonly warn: (about: string, warning: Condition | undefined) => void;
 }
 
-/** The check of a host starts several programs, so it is repeated rarely while it finds nothing. */
+/** Checking a host starts several programs, so a check without findings is rarely repeated. */
 const RECHECK: Millis = 60 * 60_000;
 const RECHECK_FAILED: Millis = 20_000;
 
@@ -132,7 +132,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     ];
   }
 
-  /** Checks one guest at a time, so that thirty guests do not start their programs all together. */
+  /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
   async function drain(): Promise<void> {
     for (const [guest, round] of waiting) {
       if (round === undefined) show(guest, []);

@@ -1,6 +1,6 @@
 /**
- * The ledger's record of the configuration: which version is in force, and which services do not follow it yet. A
- * version is in force once all members have stored it.
+ * The ledger's record of the configuration: the active version, and the services to which it has not been applied yet.
+ * A version becomes active once all members have stored it.
  */
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
@@ -17,7 +17,7 @@ export interface ChangingService {
   /** `service:web` */
   readonly service: string;
   readonly what: 'added' | 'removed' | 'changed';
-  /** Ids of resources that the service still has to give up: no other service may start them before. */
+  /** The IDs of resources that the service has yet to release. No other service may start them until then. */
   readonly stops: readonly string[];
   /** With `removed`: the service is a guest and keeps running. Until its node has released it, it holds `stops`. */
   readonly leave?: true;
@@ -27,7 +27,7 @@ export function configRecord(ledger: Ledger): ConfigRecord | undefined {
   return readConfigRecord(ledger.get(CONFIG_KEY)?.value);
 }
 
-/** Value as a ConfigRecord: another version of Picket may have left out an empty `changing`. */
+/** Reads a ConfigRecord. Another version of Picket may have omitted an empty `changing`. */
 export function readConfigRecord(value: unknown): ConfigRecord | undefined {
   const record = value as ConfigRecord | null | undefined;
   if (record === undefined || record === null) return undefined;
@@ -39,8 +39,8 @@ export function isChanging(ledger: Ledger, service: string): boolean {
 }
 
 /**
- * Merged ledger with the highest config version that any member has stored, whatever the stamps say: versions only
- * grow. Of two records with that version the higher stamp counts.
+ * Returns the merged ledger with the highest configuration version that any member has stored. Versions only grow, so
+ * stamps decide only between records with the same version.
  */
 export function withHighestConfig(merged: Ledger, acceptances: readonly Acceptance[]): Ledger {
   const records = acceptances.flatMap(({ ledger }) => ledger.get(CONFIG_KEY) ?? []);

@@ -1,4 +1,4 @@
-/** Fence devices that a node can't use, kept in the ledger (`devices:ID`) so that every node can report them. Pure. */
+/** The fence devices that a node cannot use, kept in the ledger (`devices:ID`) so that every node can report them. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -11,20 +11,20 @@ export interface DeviceFault {
   readonly since: Millis;
   /** One line, without secrets. */
   readonly why: string;
-  /** The device read the node's power as off while the node was alive. */
+  /** The device reported the node as off while the node was alive. */
   readonly saysOff?: true;
 }
 
-/** Value of the record. A node without one has no faults. */
+/** The value of the record. A node without a record has no faults. */
 export interface DevicesRecord {
   readonly faults: readonly DeviceFault[];
-  /** Time that a fence by the slowest device may take, ms in whole seconds; only where it is unusually long. */
+  /** How long a fence with the slowest device may take, rounded to whole seconds. Set only if unusually long. */
   readonly slowMs?: Millis;
 }
 
 const DEVICES = 'devices:';
-/** Faults kept: the ledger must stay small whatever cluster.xml names. Those with `saysOff` are always kept. */
-const MOST_FAULTS = 64;
+/** Keeps the ledger small however many devices cluster.xml lists. Faults with `saysOff` are always kept. */
+const MAX_FAULTS = 64;
 
 export function devicesKey(node: NodeId): string {
   return `${DEVICES}${node}`;
@@ -35,20 +35,20 @@ export function deviceFaults(ledger: Ledger, node: NodeId): readonly DeviceFault
   return Array.isArray(record?.faults) ? record.faults.filter(isFault) : [];
 }
 
-/** `slowMs` of that node's record; 0 without one. */
+/** The node's `slowMs`, or 0 if it has none. */
 export function slowDevice(ledger: Ledger, node: NodeId): Millis {
   const record = ledger.get(devicesKey(node))?.value as { readonly slowMs?: unknown } | null | undefined;
   return typeof record?.slowMs === 'number' ? record.slowMs : 0;
 }
 
-/** Record with sorted faults, so that equal records are equal as text. */
+/** Sorts the faults, so that equal records serialize identically. */
 export function devicesRecord(faults: Iterable<DeviceFault>, slowMs: unknown = 0): DevicesRecord {
   const key = ({ node, device }: DeviceFault): string => `${node}/${device}`;
   const sorted = [...faults].sort((a, b) => (key(a) < key(b) ? -1 : 1));
-  const places = MOST_FAULTS - sorted.filter(({ saysOff }) => saysOff).length;
-  const told = sorted.filter(({ saysOff }) => !saysOff).slice(0, Math.max(0, places));
+  const places = MAX_FAULTS - sorted.filter(({ saysOff }) => saysOff).length;
+  const kept = sorted.filter(({ saysOff }) => !saysOff).slice(0, Math.max(0, places));
   const slow = typeof slowMs === 'number' && slowMs > 0 ? { slowMs } : {};
-  return { faults: sorted.filter((fault) => fault.saysOff === true || told.includes(fault)), ...slow };
+  return { faults: sorted.filter((fault) => fault.saysOff === true || kept.includes(fault)), ...slow };
 }
 
 export function readDevices(text: string): DevicesRecord | undefined {
@@ -61,7 +61,7 @@ export function readDevices(text: string): DevicesRecord | undefined {
   }
 }
 
-/** Checks each field: another version may have written the fault, and no fence may fail for that. */
+/** Checks each field, because a fault written by another version must not make a fence fail. */
 function isFault(value: unknown): value is DeviceFault {
   const { node, device, since, why } = (value ?? {}) as Partial<Record<keyof DeviceFault, unknown>>;
   return [node, device, why].every((one) => typeof one === 'string') && typeof since === 'number';

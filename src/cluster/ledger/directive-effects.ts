@@ -1,4 +1,4 @@
-/** Parts of a record that an operator's directive restricts, and the record with and without that restriction. Pure. */
+/** The parts of a record that an operator's directive restricts, and how to add or remove each restriction. */
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -6,22 +6,22 @@ import { type DirectiveRecord, isDirectiveKey } from './directive-records.ts';
 import { countsOf, type DirectiveVersions, oneMore, standsBy, takenBack } from './directive-versions.ts';
 import { isServiceKey } from './records.ts';
 
-/** Kinds of restriction: a service is `frozen` or `disabled`, any other one is `on`. */
+/** A service can be `frozen` or `disabled`. All other restrictions are `on`. */
 export type Restricts = 'frozen' | 'disabled' | 'on';
 
 export interface Facet {
   readonly name: Restricts;
   readonly key: string;
-  /** Key of the record that counts the directives about it. */
+  /** The key of the record that counts the directives for this facet. */
   readonly counts: string;
   restricts(value: unknown): boolean;
-  /** The value with or without the restriction; `like`: the newest such value of another side, if any. */
+  /** Returns the value with or without the restriction. `like` is the newest such value from another side, if any. */
   made(value: unknown, restricts: boolean, like: unknown): unknown;
 }
 
 type Kind = Omit<Facet, 'key' | 'counts'>;
 
-const WORD: Kind = {
+const DIRECTIVE: Kind = {
   name: 'on',
   restricts: (value) => (value as DirectiveRecord | null)?.on === true,
   made: (value, on, like) => like ?? { ...(value as DirectiveRecord), on },
@@ -45,7 +45,7 @@ const DISABLED: Kind = {
   made(value, disabled, like) {
     const entry = value as ServiceEntry;
     const other = like as ServiceEntry | undefined;
-    // A service that runs there must not be stopped for nothing; but no node that may run it may be forgotten, either.
+    // A service running on the other side should keep running, but every node that may run it must stay recorded.
     if (!disabled && other !== undefined && mayRunOn(entry).every((node) => mayRunOn(other).includes(node)))
       return { ...other, frozen: entry.frozen, frozenBy: entry.frozenBy };
     const why = `${entry.why}; ${disabled ? 'disabled' : 'enabled'}${ELSEWHERE}`;
@@ -58,7 +58,7 @@ const DISABLED: Kind = {
   },
 };
 
-const ELSEWHERE = ' by an operator on the other side';
+const ELSEWHERE = ' by an operator in the other partition';
 
 const COUNTS = 'words:';
 
@@ -67,9 +67,9 @@ export function isCounts(key: string): boolean {
   return key.startsWith(COUNTS);
 }
 
-/** Facets of the record with that key; none when nothing can restrict it. */
+/** The facets of the record with this key. Empty if the record cannot be restricted. */
 export function facetsOf(key: string): readonly Facet[] {
-  if (isDirectiveKey(key)) return [{ ...WORD, key, counts: `${COUNTS}${key}` }];
+  if (isDirectiveKey(key)) return [{ ...DIRECTIVE, key, counts: `${COUNTS}${key}` }];
   if (!isServiceKey(key)) return [];
   return [
     { ...FROZEN, key, counts: `${COUNTS}frozen:${key}` },
@@ -80,9 +80,9 @@ export function facetsOf(key: string): readonly Facet[] {
 type Counted = Pick<LedgerRecord, 'value'>;
 
 /**
- * Changes of the counts when these values are written: a value that newly restricts adds a directive at `place`; one
- * that no longer does lifts all directives known in this ledger. `again`: restriction that an operator orders now. It
- * counts even if it stands already, for somebody may be lifting the earlier directive without knowing this one.
+ * Returns the counter changes that result from writing these values. A new restriction adds a directive at `place`, and
+ * a removed one lifts all directives in this ledger. `again` is the restriction that an operator is requesting now. It
+ * is counted even if it is already active, because another partition may be lifting the earlier directive.
  */
 export function directiveChanges(
   ledger: ReadonlyMap<string, Counted>,
@@ -102,21 +102,21 @@ export function directiveChanges(
   return changes;
 }
 
-/** Stores values on all members. Resolves with whether they are in force. `again`: see {@link directiveChanges}. */
+/** Stores values on all members and resolves with whether that succeeded. See {@link directiveChanges} for `again`. */
 export type Submit = (values: ReadonlyMap<string, unknown>, again?: Restricts) => Promise<boolean>;
 
 /**
- * Adds the changed counts to all values that are written in one view. `place`: as in {@link directiveChanges}. Must be
- * called in the order in which the values are written, and for all of them.
+ * Adds the changed counters to the values that are written in one view. The result must be called for every write, in
+ * order. See {@link directiveChanges} for `place`.
  */
 export function createDirectiveCounter(
   ledger: Ledger,
   members: readonly NodeId[],
   place: string,
-): (values: ReadonlyMap<string, unknown>, ordered?: Restricts) => ReadonlyMap<string, unknown> {
+): (values: ReadonlyMap<string, unknown>, requested?: Restricts) => ReadonlyMap<string, unknown> {
   const latest = new Map<string, Counted>([...ledger].filter(([key]) => isCounts(key)));
-  return (values, ordered) => {
-    const changes = [...directiveChanges(latest, values, place, ordered)].map(
+  return (values, requested) => {
+    const changes = [...directiveChanges(latest, values, place, requested)].map(
       ([key, counts]) => [key, { ...counts, by: members }] as const,
     );
     for (const [key, value] of changes) latest.set(key, { value });

@@ -1,7 +1,6 @@
 /**
- * Operators' restrictions as the ledger keeps them: a node in standby, a locked cluster, maintenance. A restriction
- * that was lifted stays as a record that says so, so that an old one does not come back with a node that was away.
- * Pure.
+ * The ledger records of operators' restrictions: standby, lock and maintenance. A lifted restriction keeps its record,
+ * so that a returning node cannot bring the old restriction back.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Incarnation, Ledger, NodeId } from '#src/membership/types.ts';
@@ -10,26 +9,26 @@ import { serviceEntry } from './records.ts';
 /** Value of the records `standby:ID`, `reboot:ID`, `lock` and `maintenance`. */
 export interface DirectiveRecord {
   readonly on: boolean;
-  /** Name of the operator; empty when not known. */
+  /** The name of the operator, or empty if unknown. */
   readonly who: string;
   /** Wall-clock ms. */
   readonly since: Millis;
-  /** Standby: services that no other node can take are stopped as well. */
+  /** For standby: also stop the services that no other node can take over. */
   readonly stop?: boolean;
-  /** Only in `reboot:ID`: a standby that ends by itself, when the node has rebooted or the reboot has failed. */
+  /** Only in `reboot:ID`: the standby ends automatically when the node has rebooted or the reboot has failed. */
   readonly reboot?: Reboot;
 }
 
 export interface Reboot {
-  /** Incarnation of the daemon that is to reboot its host; no other one does. */
+  /** The daemon incarnation that is to reboot its host. Any other incarnation ignores the directive. */
   readonly target: Incarnation;
-  /** How long it may take to empty the node, ms. */
+  /** The timeout for draining the node. */
   readonly patience: Millis;
-  /** Why only a reset mends the host: it is fenced when it is empty, and no failed service there prevents that. */
+  /** Why the host needs a reset. It is fenced once it is drained, even if a service on it has failed. */
   readonly reset?: string;
-  /** View in which the node was told to reboot, as it was empty. It does so in that view or not at all. */
+  /** The view in which the drained node was instructed to reboot. The instruction is valid only in that view. */
   readonly told?: Epoch;
-  /** Why the reboot failed. The node is no longer in standby for it: the record only informs. */
+  /** Why the reboot failed. The record is then only informational, and no longer keeps the node in standby. */
   readonly failed?: string;
 }
 
@@ -54,13 +53,13 @@ export function isRebootKey(key: string): boolean {
   return key.startsWith(REBOOT);
 }
 
-/** The node that a restriction is about; 0 for the whole cluster. */
+/** The node that a restriction applies to, or 0 for the whole cluster. */
 export function restrictedNode(key: string): NodeId {
-  const word = [STANDBY, REBOOT].find((one) => key.startsWith(one));
-  return word === undefined ? 0 : Number(key.slice(word.length));
+  const prefix = [STANDBY, REBOOT].find((one) => key.startsWith(one));
+  return prefix === undefined ? 0 : Number(key.slice(prefix.length));
 }
 
-/** An operator's standby and the one until a reboot, combined. */
+/** Combines an operator's standby with the standby for a reboot. */
 export function eitherStandby(
   plain: DirectiveRecord | undefined,
   untilReboot: DirectiveRecord | undefined,
@@ -74,7 +73,7 @@ export function standbyDirective(ledger: Ledger, node: NodeId): DirectiveRecord 
   return eitherStandby(directive(ledger, standbyKey(node)), directive(ledger, rebootKey(node)));
 }
 
-/** The restriction, while it stands. */
+/** The restriction, if it is active. */
 export function directive(ledger: Ledger, key: string): DirectiveRecord | undefined {
   const value = ledger.get(key)?.value as DirectiveRecord | null | undefined;
   return value?.on === true ? value : undefined;
@@ -84,24 +83,24 @@ export function inMaintenance(ledger: Ledger): boolean {
   return directive(ledger, MAINTENANCE) !== undefined;
 }
 
-/** Whether nobody monitors, recovers, moves, starts or stops the service: it is frozen, or all are in maintenance. */
+/** Whether the service is frozen or in maintenance, so that it is not monitored, recovered, moved, started or stopped. */
 export function isUnmanaged(ledger: Ledger, service: string): boolean {
   return inMaintenance(ledger) || serviceEntry(ledger, service)?.frozen === true;
 }
 
 /** Whether a reboot is due or in progress, and has not failed. */
 export function isToReboot(
-  word: DirectiveRecord | undefined,
-): word is DirectiveRecord & { readonly reboot: Reboot } {
-  return word?.reboot !== undefined && word.reboot.failed === undefined;
+  record: DirectiveRecord | undefined,
+): record is DirectiveRecord & { readonly reboot: Reboot } {
+  return record?.reboot !== undefined && record.reboot.failed === undefined;
 }
 
-/** The restriction with the reason why its reboot failed. */
-export function failing(word: DirectiveRecord, failed: string): DirectiveRecord {
-  return word.reboot === undefined ? word : { ...word, reboot: { ...word.reboot, failed } };
+/** Adds the reason why the reboot failed to the directive. */
+export function failing(record: DirectiveRecord, failed: string): DirectiveRecord {
+  return record.reboot === undefined ? record : { ...record, reboot: { ...record.reboot, failed } };
 }
 
-/** `by root`, or nothing. */
+/** Returns ` by root`, or an empty string. */
 export function byWhom({ who }: Pick<DirectiveRecord, 'who'>): string {
   return who === '' ? '' : ` by ${who}`;
 }

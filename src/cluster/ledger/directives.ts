@@ -1,6 +1,6 @@
 /**
- * Operators' restrictions during one view, as its coordinator applies them. A directive that restricts counts at once;
- * one that lifts a restriction counts when every member has stored it.
+ * Applies operators' restrictions on the coordinator during one view. A new restriction takes effect immediately.
+ * Lifting one takes effect when every member has stored the change.
  */
 
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -23,37 +23,37 @@ import {
 export interface Directives {
   lock(): DirectiveRecord | undefined;
   maintenance(): DirectiveRecord | undefined;
-  /** Standby of a node: by an operator, or until it has rebooted. */
+  /** The node's standby, whether set by an operator or for a reboot. */
   standby(node: NodeId): DirectiveRecord | undefined;
-  /** The last directive to reboot the node; undefined as soon as it is being lifted. */
+  /** The last directive to reboot the node. Undefined as soon as it is being lifted. */
   reboot(node: NodeId): DirectiveRecord | undefined;
-  /** Why the node takes no services, for placement; undefined when it is not in standby. */
+  /** The reason that placement gives for skipping the node. Undefined if it is not in standby. */
   standbyText(node: NodeId): string | undefined;
-  /** Why nothing is started now; undefined when no directive forbids it. `inPlace`: a restart, which a lock allows. */
+  /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
   startsBlocked(inPlace?: boolean): string | undefined;
-  /** Records an operator's directive. `already`: another one with this effect stood before. */
-  say(key: string, word: DirectiveRecord): Said;
-  /** Records what the coordinator adds to a directive, or its end; nothing when the last directive says the same. */
-  update(key: string, word: DirectiveRecord): Said;
+  /** Records an operator's directive. `already` is true if an equivalent directive was active. */
+  say(key: string, record: DirectiveRecord): WriteResult;
+  /** Records the coordinator's amendment to a directive, or its end. Writes nothing if there is no change. */
+  update(key: string, record: DirectiveRecord): WriteResult;
 }
 
-interface Said {
+interface WriteResult {
   readonly already: boolean;
-  /** Resolves with whether the directive is in force. */
+  /** Resolves with whether all members have stored the directive. */
   readonly inForce: Promise<boolean>;
 }
 
 export interface DirectivesDeps {
-  /** Ledger that the view began with. */
+  /** The ledger at the start of the view. */
   readonly ledger: Ledger;
   readonly submit: Submit;
-  /** A directive came in force, or one that restricts is being stored. */
+  /** Called when a directive has been stored, and when a new restriction is being stored. */
   readonly changed: () => void;
 }
 
 export function createDirectives({ ledger, submit, changed }: DirectivesDeps): Directives {
   const current = new Map<string, DirectiveRecord | undefined>();
-  /** The last directive for each key, so that the end of an earlier one does not undo it. */
+  /** The last directive for each key, so that the completion of an earlier write does not undo it. */
   const last = new Map<string, DirectiveRecord>();
   const storing = new Map<string, Promise<boolean>>();
 
@@ -66,33 +66,33 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
   }
 
   function wanted(key: string): DirectiveRecord | undefined {
-    const said = last.get(key);
-    if (said === undefined) return directive(ledger, key);
-    return said.on ? said : undefined;
+    const latest = last.get(key);
+    if (latest === undefined) return directive(ledger, key);
+    return latest.on ? latest : undefined;
   }
 
-  async function store(key: string, word: DirectiveRecord, again?: Restricts): Promise<boolean> {
-    const inForce = await submit(new Map([[key, word]]), again);
-    if (inForce && last.get(key) === word) {
-      current.set(key, word.on ? word : undefined);
+  async function store(key: string, record: DirectiveRecord, again?: Restricts): Promise<boolean> {
+    const inForce = await submit(new Map([[key, record]]), again);
+    if (inForce && last.get(key) === record) {
+      current.set(key, record.on ? record : undefined);
       changed();
     }
     return inForce;
   }
 
-  function write(key: string, word: DirectiveRecord, again?: Restricts): Said {
+  function write(key: string, record: DirectiveRecord, again?: Restricts): WriteResult {
     const before = wanted(key);
-    if (saysAsMuch(before, word)) {
+    if (isEquivalent(before, record)) {
       if (before !== undefined && again !== undefined)
         storing.set(key, submit(new Map([[key, before]]), again));
       return { already: true, inForce: storing.get(key) ?? Promise.resolve(true) };
     }
-    last.set(key, word);
-    if (word.on) current.set(key, word);
-    const stored = store(key, word, again);
+    last.set(key, record);
+    if (record.on) current.set(key, record);
+    const stored = store(key, record, again);
     storing.set(key, stored);
-    // Call this last: it may write the next directive on the same key.
-    if (word.on) changed();
+    // This call comes last because it may write the next directive for the same key.
+    if (record.on) changed();
     return { already: false, inForce: stored };
   }
 
@@ -102,10 +102,10 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
     standby,
     reboot: (node) => wanted(rebootKey(node)),
     standbyText(node) {
-      const word = standby(node);
-      if (word === undefined) return undefined;
+      const record = standby(node);
+      if (record === undefined) return undefined;
       const until = get(standbyKey(node)) === undefined ? ' until it has rebooted' : '';
-      return `in standby${until}${byWhom(word)}`;
+      return `in standby${until}${byWhom(record)}`;
     },
     startsBlocked(inPlace = false) {
       const maintenance = get(MAINTENANCE);
@@ -113,15 +113,15 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
       const lock = inPlace ? undefined : get(LOCK);
       return lock === undefined ? undefined : lockText(lock);
     },
-    say: (key, word) => write(key, word, 'on'),
+    say: (key, record) => write(key, record, 'on'),
     update: write,
   };
 }
 
-function saysAsMuch(before: DirectiveRecord | undefined, word: DirectiveRecord): boolean {
-  if (before === undefined || !word.on) return (before !== undefined) === word.on;
-  if (word.reboot !== undefined && !sameReboot(before.reboot, word.reboot)) return false;
-  return before.stop === true || word.stop !== true;
+function isEquivalent(before: DirectiveRecord | undefined, record: DirectiveRecord): boolean {
+  if (before === undefined || !record.on) return (before !== undefined) === record.on;
+  if (record.reboot !== undefined && !sameReboot(before.reboot, record.reboot)) return false;
+  return before.stop === true || record.stop !== true;
 }
 
 function sameReboot(before: Reboot | undefined, { target, told, failed, reset }: Reboot): boolean {
@@ -130,18 +130,18 @@ function sameReboot(before: Reboot | undefined, { target, told, failed, reset }:
   return same && (told === undefined || sameEpoch(before?.told, told));
 }
 
-export function lockText(word: DirectiveRecord): string {
-  return lockAdvice(word).text;
+export function lockText(record: DirectiveRecord): string {
+  return lockAdvice(record).text;
 }
 
-export function maintenanceText(word: DirectiveRecord): string {
-  return maintenanceAdvice(word).text;
+export function maintenanceText(record: DirectiveRecord): string {
+  return maintenanceAdvice(record).text;
 }
 
-export function lockAdvice(word: DirectiveRecord): Advice {
-  return advise`the cluster is locked${byWhom(word)}: ${picket('unlock')}`;
+export function lockAdvice(record: DirectiveRecord): Advice {
+  return advise`the cluster is locked${byWhom(record)}: ${picket('unlock')}`;
 }
 
-export function maintenanceAdvice(word: DirectiveRecord): Advice {
-  return advise`the cluster is in maintenance${byWhom(word)}: ${picket('maintenance', 'off')}`;
+export function maintenanceAdvice(record: DirectiveRecord): Advice {
+  return advise`the cluster is in maintenance${byWhom(record)}: ${picket('maintenance', 'off')}`;
 }

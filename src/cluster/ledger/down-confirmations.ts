@@ -1,6 +1,6 @@
 /**
- * Decides whether an operator's confirmation that a node is down still counts when a view is formed. The node may have
- * booted since, and joined others whom this node did not hear. Pure.
+ * Decides whether an operator's confirm-down is still valid when a view is formed. The node may have booted since then
+ * and joined other nodes that this node could not reach.
  */
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { includesMember, sameIncarnation } from '#src/membership/epoch.ts';
@@ -9,13 +9,13 @@ import type { Incarnation, Member, NodeId } from '#src/membership/types.ts';
 
 export interface DownConfirmation {
   readonly why: string;
-  /** Incarnations of that node's daemon that this node had stored when the operator confirmed. */
+  /** The incarnations of the confirmed node that this node had stored at the time of the confirmation. */
   readonly knew: readonly Incarnation[];
-  /** Members that were heard then. */
+  /** The members that were sending heartbeats at that time. */
   readonly heard: readonly Member[];
 }
 
-/** Incarnations of that node's daemon that a member has stored. */
+/** The incarnations of the given node that a member has stored. */
 export function namedStarts(
   { known, ledger }: Pick<Acceptance, 'known' | 'ledger'>,
   node: NodeId,
@@ -26,21 +26,21 @@ export function namedStarts(
 }
 
 /**
- * The confirmations that count in this view. No member may have stored an incarnation of the node that was unknown when
- * the operator confirmed; and no other member may have lost what it knew, unless it was heard then.
+ * Returns the confirmations that are valid in this view. No member may have stored an incarnation of the node that was
+ * unknown at the confirmation, and no other member may have lost its ledger, unless it was reachable at that time.
  */
 export function validConfirmations(
-  words: ReadonlyMap<NodeId, DownConfirmation>,
+  confirmations: ReadonlyMap<NodeId, DownConfirmation>,
   acceptances: readonly Acceptance[],
   self: NodeId,
 ): ReadonlyMap<NodeId, string> {
   const blank = acceptances.filter(({ member, view }) => member.id !== self && view === undefined);
-  const counting = [...words].filter(
+  const valid = [...confirmations].filter(
     ([node, { knew, heard }]) =>
       blank.every(({ member }) => includesMember(heard, member)) &&
       acceptances
         .flatMap((acceptance) => namedStarts(acceptance, node))
         .every((start) => knew.some((known) => sameIncarnation(known, start))),
   );
-  return new Map(counting.map(([node, { why }]) => [node, why]));
+  return new Map(valid.map(([node, { why }]) => [node, why]));
 }

@@ -1,6 +1,6 @@
 /**
- * Which failover the absence of a node belongs to: that of its fence. Where an operator confirmed the node down before any
- * view had lost it, there was no fence, and it is named after the view that took the operator's word. Pure.
+ * Identifies the failover that a node's absence belongs to, normally by the ID of its fence. If an operator confirmed
+ * the node down before any view had lost it, there is no fence, and the ID comes from the view that recorded that.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
@@ -11,7 +11,7 @@ export function failoverOf(node: NodeId, ledger: Ledger): string | undefined {
   return confirmedFailover(node, ledger) ?? lastFenceOf(ledger, node)?.id;
 }
 
-/** Id of the failover when no fence belongs to it; undefined otherwise. */
+/** The ID of a failover that has no fence. Undefined otherwise. */
 export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefined {
   const { standing, since } = nodeRecord(ledger, node);
   const stamp = ledger.get(nodeKey(node))?.stamp;
@@ -21,7 +21,7 @@ export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefi
   return isProof ? undefined : fenceId(stamp.epoch.number, node);
 }
 
-/** As {@link confirmedFailover}, of a node that has come back since, too. `at`: when it was confirmed, wall-clock ms. */
+/** Like {@link confirmedFailover}, but also for a node that has rejoined. `at` is the wall-clock confirmation time. */
 export function lastConfirmation(
   node: NodeId,
   ledger: Ledger,

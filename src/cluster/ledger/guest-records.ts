@@ -1,4 +1,4 @@
-/** Ledger records of a guest: the digests of its newest state, and the disk images that it used last. Pure. */
+/** The ledger records of a guest: the digests of its newest state, and the disk images that it used last. */
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';

@@ -1,4 +1,4 @@
-/** Health of each node, kept in the ledger (`health:ID`): decides whether a node has what a service `needs`. Pure. */
+/** The health of each node, kept in the ledger (`health:ID`). It decides whether a node meets a service's `needs`. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -8,20 +8,20 @@ export interface HealthState {
   readonly ok: boolean;
   /** Wall-clock ms. */
   readonly since: Millis;
-  /** Reason of a failed check; empty when it is ok. */
+  /** Why the check failed. Empty if it passed. */
   readonly why: string;
 }
 
-/** Value of the record `health:ID`. A check that is missing in it has not run yet. */
+/** The value of the record `health:ID`. A check that is not listed has not run yet. */
 export interface HealthRecord {
-  /** Boot id of the kernel that was checked: the record says nothing about a later boot. */
+  /** The boot ID at the time of the checks. The record does not apply to a later boot. */
   readonly boot: string;
   readonly checks: Readonly<Record<string, HealthState>>;
 }
 
 /**
- * Finding against a node. `known` false: the check has not run yet, or the other nodes have not been asked whether they
- * are any better; until then services there keep running.
+ * A health problem on a node. `known` is false if the check has not run yet, or if the other nodes have not been asked
+ * whether they are healthier. Until it is true, the services on the node keep running.
  */
 export interface HealthFinding {
   readonly words: string;
@@ -30,7 +30,7 @@ export interface HealthFinding {
 
 const HEALTH = 'health:';
 
-/** Name of a check that is no `<health>`: whether the node has back what its fence took (unfence-controller.ts). */
+/** A check that has no `<health>` element: whether the node has been unfenced (unfence-controller.ts). */
 export const UNFENCE_CHECK = '<unfence>';
 
 export function healthKey(node: NodeId): string {
@@ -41,18 +41,18 @@ export function healthRecord(ledger: Ledger, node: NodeId): HealthRecord | undef
   return (ledger.get(healthKey(node))?.value ?? undefined) as HealthRecord | undefined;
 }
 
-/** Finding against a node that runs the kernel `boot`; undefined when it passes the check. */
+/** The problem on a node with the given boot ID, or undefined if the node passes the check. */
 export function healthFinding(
   record: HealthRecord | undefined,
   boot: string | undefined,
   check: string,
 ): HealthFinding | undefined {
   const state = record !== undefined && record.boot === boot ? record.checks[check] : undefined;
-  if (state === undefined) return { words: `health check ${check}: not looked at yet`, known: false };
+  if (state === undefined) return { words: `health check ${check}: not run yet`, known: false };
   return state.ok ? undefined : { words: `health check ${check}: ${state.why}`, known: true };
 }
 
-/** Time since when the node has all that the service needs, wall-clock ms; 0 when it needs nothing. */
+/** Since when the node has met all of the service's needs, wall-clock ms. 0 if the service has none. */
 export function healthySince(record: HealthRecord | undefined, service: ServiceConfig): Millis {
   return Math.max(0, ...service.needs.map((check) => record?.checks[check]?.since ?? 0));
 }

@@ -1,6 +1,6 @@
 /**
- * Fields of records that only a later version of Picket knows: whoever writes such a record again passes them on
- * unchanged, so that they survive a coordinator of this version. Pure.
+ * Preserves record fields that were written by a later version of Picket. They are copied unchanged whenever a record
+ * is rewritten, so that they survive a coordinator of this version.
  */
 import type { Ledger, NodeRecord } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -91,7 +91,7 @@ function knownOf(key: string): Readonly<Record<string, true>> | undefined {
   return key === CONFIG_KEY ? CONFIG : undefined;
 }
 
-/** The same values, plus unknown fields that the ledger's records of these keys have. */
+/** Returns the values, extended with any unknown fields of the existing records. */
 export function withForeignFields(
   ledger: Ledger,
   values: ReadonlyMap<string, unknown>,

@@ -1,4 +1,4 @@
-/** The last proof that a node can be fenced: a test (`fence-test:ID` in the ledger), or a real fence. Pure. */
+/** The latest proof that a node can be fenced: a test (`fence-test:ID` in the ledger) or a real fence. */
 
 import type { FencingProof } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -17,7 +17,7 @@ export function fenceTestKey(node: NodeId): string {
   return `fence-test:${node}`;
 }
 
-/** The later of the two; null when the ledger has neither. An operator's confirmation proves nothing about a device. */
+/** The later of the last test and the last fence, or null. An operator's confirmation proves nothing about a device. */
 export function lastFenceTest(ledger: Ledger, node: NodeId): FencingProof | null {
   const test = ledger.get(fenceTestKey(node))?.value as FenceTestRecord | null | undefined;
   const last = fenceRecords(ledger).findLast(

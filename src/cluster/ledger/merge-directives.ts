@@ -1,6 +1,6 @@
 /**
- * Merges the ledgers of several sides, before the members' reports go in: per record the higher stamp wins, but an
- * operator's restriction stands unless somebody who knew of it has lifted it. Pure.
+ * Merges the ledgers of several sides, before the members' reports are applied. For each record the higher stamp wins,
+ * but an operator's restriction remains unless a side that had seen it has lifted it.
  */
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { compareEpochs, compareStamps, sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
@@ -22,7 +22,7 @@ import { isServiceKey } from './records.ts';
 
 type MemberLedger = Pick<Acceptance, 'member' | 'ledger'>;
 
-/** `configured`: all nodes of cluster.xml. */
+/** `configured` lists all nodes in cluster.xml. */
 export function mergeWithDirectives(
   { acceptances, epoch }: Pick<MergeInput, 'acceptances' | 'epoch'>,
   configured: readonly NodeId[],
@@ -30,19 +30,19 @@ export function mergeWithDirectives(
   const ledgers = acceptances.map(({ ledger }) => ledger);
   const merged = new Map(mergeLedgers(withoutOverruled(acceptances)));
   const stamp = { epoch, version: 0 };
-  const isWhole = configured.every((id) => acceptances.some(({ member }) => member.id === id));
+  const isComplete = configured.every((id) => acceptances.some(({ member }) => member.id === id));
 
   const facets = new Map([...merged.keys()].flatMap(facetsOf).map((facet) => [facet.counts, facet]));
 
   for (const key of [...merged.keys()].filter(isCounts)) {
     const sides = acceptances.map((one) => ({ ...one, missed: missedBy(one, key, acceptances) }));
-    const known = sides.map((side) => whatCounts(side, key));
-    // Where a member has the record without that restriction, cluster.xml alone does not impose it.
+    const known = sides.map((side) => effectiveCounts(side, key));
+    // If a member has the record without this restriction, cluster.xml alone does not impose it.
     const isFree = sides.some(
       ({ ledger, missed }) => missed.length === 0 && isFreeIn(ledger, facets.get(key)),
     );
     const all = isFree ? known.map(saidBySomebody) : known;
-    const value = isWhole ? withoutThePast(united(all), all) : united(all);
+    const value = isComplete ? withoutThePast(united(all), all) : united(all);
     merged.set(key, { key, stamp, value });
   }
   for (const key of merged.keys()) {
@@ -64,9 +64,8 @@ function isFreeIn(ledger: Ledger, facet: Facet | undefined): boolean {
 }
 
 /**
- * Members that never stored this change of the holder, and have formed later views since: it was not in force when
- * their view ended. No operator was told that it is done, and what operators did since must not be undone when the
- * holder comes back.
+ * Returns the members that never stored the holder's change and have formed later views since. Such a change never took
+ * effect and was never reported as successful, so it must not undo later directives when the holder returns.
  */
 function missedBy(holder: Acceptance, key: string, all: readonly Acceptance[]): readonly Acceptance[] {
   const record = holder.ledger.get(key);
@@ -80,15 +79,15 @@ function missedBy(holder: Acceptance, key: string, all: readonly Acceptance[]): 
   );
 }
 
-/** Directives that one side knows, without a change that was never in force. */
-function whatCounts({ ledger, missed }: Side, key: string): DirectiveVersions {
+/** The directives of one side, excluding a change that never took effect. */
+function effectiveCounts({ ledger, missed }: Side, key: string): DirectiveVersions {
   const counts = countsOf(ledger.get(key));
   if (missed.length === 0) return counts;
-  const goesOn = missed.some(({ member }) =>
+  const isSameDaemon = missed.some(({ member }) =>
     sameIncarnation(nodeRecord(ledger, member.id).incarnation, member.incarnation),
   );
-  // A member that has restarted may have lost its ledger, and a directive with it: then restrictions hold.
-  return goesOn ? NO_DIRECTIVES : { ...NO_DIRECTIVES, said: counts.said };
+  // A restarted member may have lost its ledger and a directive with it, so the restrictions are kept in that case.
+  return isSameDaemon ? NO_DIRECTIVES : { ...NO_DIRECTIVES, said: counts.said };
 }
 
 interface Side {
@@ -109,9 +108,9 @@ function newest(
 }
 
 /**
- * Service entries of a node that was fenced: what it noted alone until then is void, as the others went on without it.
- * Epochs of two sides count in parallel, so the higher stamp may be on the wrong side. The ledgers, without the service
- * entries and guest records of those that another one overrules.
+ * Returns the ledgers without the service entries and guest records of any side that another side has fenced. What a
+ * fenced node recorded alone is void, because the cluster continued without it. Stamps cannot decide this: the epochs
+ * of two sides advance in parallel, so the wrong side may have the higher stamp.
  */
 function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
   return sides.map((side) => {
@@ -123,8 +122,8 @@ function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
 }
 
 /**
- * Whether one side knows that the other was off since it wrote its ledger: that ledger still names the incarnation that was
- * fenced, or an earlier one, since a node names its new one with the first view that takes it in.
+ * Whether the first side has proof that the second was off after writing its ledger. That ledger then still lists the
+ * fenced incarnation or an earlier one, because a node records its new incarnation in the first view that admits it.
  */
 function overrules({ ledger }: MemberLedger, { member, ledger: its }: MemberLedger): boolean {
   const known = nodeRecord(ledger, member.id);

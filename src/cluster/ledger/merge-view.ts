@@ -1,8 +1,8 @@
 /**
- * Builds the ledger of a new view from what all its members reported. Pure.
+ * Builds the ledger of a new view from the reports of all its members.
  *
- * Per record the higher stamp wins; a member's own report of what it runs wins over any record about it; operators'
- * restrictions survive whatever the stamps say. A view that may fence records missing nodes as lost.
+ * For each record the higher stamp wins. A member's own report of its services overrides any record about it, and
+ * operators' restrictions survive regardless of stamps. A view that may fence records missing nodes as lost.
  */
 
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -39,10 +39,10 @@ import {
 import { withRetired } from './retired.ts';
 import { watchdogKey } from './watchdog-terms.ts';
 
-/** Why a node that answers is fenced. */
+/** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
   readonly text: string;
-  /** What an operator wants of its power; undefined when the cluster itself found a reason. */
+  /** The power action that an operator requested. Undefined if the cluster initiated the fence. */
   readonly wish: FenceWish | undefined;
 }
 
@@ -54,21 +54,21 @@ export interface MergeContext {
   /** Nodes that an operator confirmed as down during this start-up, with the text for the record. */
   readonly confirmedDown: ReadonlyMap<NodeId, string>;
   readonly nodeName: (id: NodeId) => string;
-  /** Why the fence of that node was asked for; undefined when it was not. */
+  /** Why a fence of the node was requested, if it was. */
   readonly whyFenced: (id: NodeId) => WhyFenced | undefined;
-  /** Incarnation of a node that is heard right now, member or not; undefined when it is not heard. */
+  /** The incarnation of a node that is currently sending heartbeats, whether or not it is a member. */
   readonly heard: (id: NodeId) => Incarnation | undefined;
-  /** Why that node is left out, as text; undefined when nothing is heard of it. */
+  /** Why the node is excluded. Undefined if nothing is received from it. */
   readonly missing?: (id: NodeId) => string | undefined;
-  /** What `silence` of a fence record is to say of that node; undefined when it is not known. */
+  /** The `silence` field for the node's fence record, if known. */
   readonly silence?: (id: NodeId) => FenceRecord['silence'];
-  /** The node's daemon restarts, and is waited for: it is not fenced, and nothing it owns starts elsewhere. */
+  /** Whether the node's daemon is restarting. The node is then not fenced, and its services do not start elsewhere. */
   readonly held: (id: NodeId) => boolean;
 }
 
 export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
-  // A member without a ledger may have been in a later view than the others remember, with nodes that are missing now:
-  // as after a start, old proofs about the missing do not count.
+  // A member without a ledger may have been in a view that no other member remembers, with nodes that are now missing.
+  // As after a start, old proofs about the missing nodes are therefore void.
   const isBlank = proposal.acceptances.some(({ view }) => view === undefined);
   const input = { ...proposal, startUp: proposal.startUp || isBlank };
   const nodes = given.config.nodes.map(({ id }) => id);
@@ -77,8 +77,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const context = { ...given, config };
   const changes = new Map<string, unknown>();
   for (const [id, record] of nodeChanges(input, context, base)) changes.set(nodeKey(id), record);
-  // A node that left has stopped its watchdog. In the same boot it may not be able to arm it again, so it has to report
-  // it.
+  // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so it must report
+  // its terms again.
   for (const { id } of input.members)
     if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
       changes.set(watchdogKey(id), null);
@@ -96,20 +96,20 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const stamp = { epoch: input.epoch, version: 0 };
   const kept = withForeignFields(base, changes);
   for (const key of changedKeys(base, kept)) merged.set(key, { key, stamp, value: kept.get(key) });
-  // Members get this view's stamp: a leave announcement that a member took back, and of which not all know, is older.
+  // Members get this view's stamp, so that it overrides a withdrawn leave announcement that some nodes still store.
   for (const { id } of input.members) {
     const record = merged.get(nodeKey(id));
     if (record !== undefined) merged.set(nodeKey(id), { ...record, stamp });
   }
   const history = fenceRecords(merged);
-  // The wall clock may have been set back: fences that begin now are kept wherever they are in that order.
+  // The wall clock may have been set back, so new fences are kept regardless of their position in the history.
   for (const { id } of history.slice(0, Math.max(0, history.length - FENCE_HISTORY))) {
     if (!changes.has(fenceKey(id))) merged.delete(fenceKey(id));
   }
   return merged;
 }
 
-/** A member may run a service that the merged ledger does not give it: no other may start it before that is settled. */
+/** A member may be running a service that the merged ledger does not assign to it. This blocks starts elsewhere. */
 export interface Doubt {
   readonly service: string;
   readonly node: NodeId;
@@ -157,12 +157,12 @@ function nodeChanges(
     changes.set(id, { standing: 'member', incarnation, since, why: 'joined', ...goneBefore(id, base) });
   }
   if (!context.mayFence) {
-    // A view that may not fence records no node as lost. But the next view must not trust an old proof about a node
-    // that this one distrusts.
+    // A view that may not fence records no node as lost. However, the next view must not trust an old proof that this
+    // view distrusts.
     for (const id of input.startUp ? lostNodes(input, context, base) : []) {
       const before = nodeRecord(base, id);
       if (before.standing === 'lost' || before.standing === 'held' || before.standing === 'member') continue;
-      changes.set(id, { ...before, standing: 'member', since, why: 'may have come back since' });
+      changes.set(id, { ...before, standing: 'member', since, why: 'may have rejoined since' });
     }
     return changes;
   }
@@ -174,27 +174,27 @@ function nodeChanges(
     const before = nodeRecord(base, id);
     const standing = isLost(id, input, context, base) ? 'lost' : 'held';
     if (before.standing === standing) continue;
-    // Record the incarnation that is heard, as that one is fenced: what it said last must not pass for a return
-    // afterwards.
+    // The incarnation that is sending heartbeats is the one that gets fenced. Recording it prevents its last heartbeats
+    // from being mistaken for a return.
     const incarnation =
       context.heard(id) ?? latest(known.filter((member) => member.id === id)) ?? before.incarnation;
     const why =
       standing === 'held'
-        ? 'its daemon restarts; what runs there goes on'
+        ? 'its daemon is restarting; its services keep running'
         : whyLost(id, input, context, base);
     changes.set(id, { standing, incarnation, since, why });
   }
   return changes;
 }
 
-/** For those who ask later why the node was away. */
+/** Keeps the reason for the node's absence, so that it can be reported later. */
 function goneBefore(id: NodeId, base: Ledger): Pick<NodeRecord, 'before'> {
   const { standing, since, why } = nodeRecord(base, id);
   if (standing !== 'lost' && standing !== 'fenced') return {};
   return { before: { standing, since, why, epoch: base.get(nodeKey(id))?.stamp.epoch.number ?? 0 } };
 }
 
-/** Lost, not held: a node that was lost before it could announce its restart stays lost. */
+/** Whether the node is lost rather than held. A node that was lost before it announced its restart stays lost. */
 function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): boolean {
   return nodeRecord(base, id).standing === 'lost' || input.startUp || !context.held(id);
 }
@@ -202,10 +202,11 @@ function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledg
 function whyLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): string {
   const before = nodeRecord(base, id);
   if (before.standing === 'lost') return before.why;
+  // Frozen: released daemons compare the stored reason with this string.
   return knownCause(id, input, context, base) ?? 'vanished without leaving';
 }
 
-/** Whether the node was lost only because its heartbeats stopped. A fence that continues under a new id keeps the answer. */
+/** Whether the node was lost only because its heartbeats stopped. A fence continued under a new ID inherits this. */
 function isLostToSilence(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): boolean {
   const last = nodeRecord(base, id).standing === 'lost' ? lastFenceOf(base, id)?.record : undefined;
   return last === undefined ? knownCause(id, input, context, base) === undefined : isSilent(last);
@@ -219,17 +220,17 @@ function knownCause(
 ): string | undefined {
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
-  if (startUp) return 'missing while a node without a view starts; it may run services';
-  if (nodeRecord(base, id).standing === 'held') return 'its daemon did not come back in time';
+  if (startUp) return 'missing when a node started without a view; it may be running services';
+  if (nodeRecord(base, id).standing === 'held') return 'its daemon did not restart in time';
   return context.missing?.(id);
 }
 
-/** The incarnation of a node that was started last, as far as that can be told. */
+/** The most recently started incarnation of a node, as far as can be determined. */
 function latest(incarnations: readonly Member[]): Incarnation | undefined {
   return incarnations.toSorted((a, b) => a.incarnation.count - b.incarnation.count).at(-1)?.incarnation;
 }
 
-/** The fences that this view begins with: stored by all its members together with the loss itself. */
+/** The fences that this view starts with. All members store them together with the loss itself. */
 function fences(input: MergeInput, context: MergeContext, base: Ledger): ReadonlyMap<string, FenceRecord> {
   const { number, proposer } = input.epoch;
   const missing = context.mayFence ? lostNodes(input, context, base) : [];
@@ -238,7 +239,7 @@ function fences(input: MergeInput, context: MergeContext, base: Ledger): Readonl
     const how = {
       ...askedFor(id, context, base),
       lookFirst: input.startUp,
-      resumed: mayBeShot(id, base),
+      resumed: mayBePoweredOff(id, base),
       why: whyLost(id, input, context, base),
       silent: isLostToSilence(id, input, context, base),
       ...silenceOf(id, context, base),
@@ -248,7 +249,7 @@ function fences(input: MergeInput, context: MergeContext, base: Ledger): Readonl
   return new Map([...fencesOver(input, lost, context, base), ...begun]);
 }
 
-/** How long the node had been silent when it was lost: a fence that goes on under another id keeps that. */
+/** The time since the node's last heartbeats when it was lost. A fence continued under a new ID inherits this. */
 function silenceOf(id: NodeId, { silence }: MergeContext, base: Ledger): Pick<FenceRecord, 'silence'> {
   const isNew = nodeRecord(base, id).standing !== 'lost';
   const last = lastFenceOf(base, id)?.record;
@@ -256,7 +257,7 @@ function silenceOf(id: NodeId, { silence }: MergeContext, base: Ledger): Pick<Fe
   return found === undefined ? {} : { silence: found };
 }
 
-/** Whether an operator wants the fence, and how. One that goes on here may have been asked for at a node that is gone. */
+/** Whether and how an operator requested the fence. A continued fence may have been requested on a node now gone. */
 function askedFor(id: NodeId, context: MergeContext, base: Ledger): Pick<FenceRecord, 'asked' | 'wish'> {
   const now = context.whyFenced(id);
   if (now !== undefined) return now.wish === undefined ? { asked: false } : { asked: true, wish: now.wish };
@@ -265,15 +266,15 @@ function askedFor(id: NodeId, context: MergeContext, base: Ledger): Pick<FenceRe
   return { asked: last?.asked === true, ...(last?.wish && { wish: last.wish }) };
 }
 
-/** Whether a fence of an earlier loss may have switched the node off without anybody having recorded it. */
-function mayBeShot(id: NodeId, base: Ledger): boolean {
+/** Whether an earlier fence may have powered the node off without that being recorded. */
+function mayBePoweredOff(id: NodeId, base: Ledger): boolean {
   const last = lastFenceOf(base, id)?.record;
   if (last?.restore !== undefined) return true;
   if (nodeRecord(base, id).standing !== 'lost') return false;
   return last !== undefined && isOpen(last) && (last.resumed === true || last.state !== 'waiting');
 }
 
-/** Fences that end here: their node is back, or gets a new one. Also drops a power-on that is not due any more. */
+/** Closes the fences whose node has rejoined or gets a new fence. Also drops a power-on that is no longer due. */
 function fencesOver(
   { members, epoch, startUp }: MergeInput,
   lost: readonly NodeId[],
@@ -281,16 +282,16 @@ function fencesOver(
   base: Ledger,
 ): readonly (readonly [string, FenceRecord])[] {
   return fenceRecords(base).flatMap(({ id, record }) => {
-    // After a start nobody knows why the node is still off; if it is fenced again, that fence restores its power.
+    // After a start it is unknown why the node is still off. If it is fenced again, that fence restores its power.
     const { restore, ...rest } = record;
     const member = members.find((one) => one.id === record.node);
     if (restore !== undefined && (startUp || member !== undefined)) return [[fenceKey(id), rest]];
     if (!isOpen(record)) return [];
-    const words = member === undefined ? undefined : comeback(member, base, nodeName);
-    const goesOn = lost.includes(record.node)
-      ? `goes on as ${fenceId(epoch.number, record.node)}`
+    const returned = member === undefined ? undefined : comeback(member, base, nodeName);
+    const continued = lost.includes(record.node)
+      ? `continued as ${fenceId(epoch.number, record.node)}`
       : undefined;
-    const evidence = words ?? goesOn;
+    const evidence = returned ?? continued;
     if (evidence === undefined) return [];
     const booted = member !== undefined && hasBooted(member, base) ? ({ booted: true } as const) : {};
     const over = { state: 'called-off', ended: now, retryAt: null, evidence } as const;
@@ -305,13 +306,13 @@ function hasBooted({ id, incarnation }: Member, base: Ledger): boolean {
 function comeback(member: Member, base: Ledger, nodeName: (id: NodeId) => string): string {
   const name = nodeName(member.id);
   return hasBooted(member, base)
-    ? `${name} is back after a boot, which proves that nothing of before runs`
-    : `${name} is back without having been off`;
+    ? `${name} rejoined after a reboot, which proves that its old services have stopped`
+    : `${name} rejoined without having been powered off`;
 }
 
 /**
- * A service that waits to be restarted in place needs no proof about absent nodes, as long as it can't run there. Where its
- * node has booted since, another one may have fenced that node and taken the service over: then it is placed like any other.
+ * A service awaiting a restart in place needs no proof about absent nodes, as long as it cannot be running there. If
+ * its node has rebooted, another node may have fenced that node and taken the service over, so it is placed normally.
  */
 function withoutReturn(entry: ServiceEntry, { members }: MergeInput, base: Ledger): ServiceEntry {
   const node = returnsTo(entry);
@@ -331,12 +332,12 @@ function applyReports(
   const reports = input.acceptances.flatMap((acceptance) => reportOf(acceptance, service, entry));
   const running = reports.filter((report) => report.state === 'running').map((report) => report.node);
   const events: ServiceEvent[] = [];
-  // Reports are of different times, and a migrating service may have left one node since: probing both decides.
+  // Reports are taken at different times, and a migrating service may have left one node since. A probe of both decides.
   const isPair = entry.state === 'migrating' && running.every((node) => mayRunOn(entry).includes(node));
   if (running.length > 1 && !isPair) {
     events.push({ type: 'conflict', nodes: running });
   } else {
-    // The owner's own report first: what others run is news only after that.
+    // The owner's report is applied first, because the other reports are interpreted relative to it.
     const ordered = reports.toSorted(
       (a, b) => Number(b.node === entry.owner) - Number(a.node === entry.owner),
     );
@@ -357,8 +358,8 @@ function applyReports(
   const apply = (before: ServiceEntry, event: ServiceEvent): ServiceEntry =>
     stepOrHold(before, event, stepContext).entry;
   const after = events.reduce(apply, entry);
-  // The owner's report may have made a restart in place due: no order is given here, so it is placed like any other
-  // start.
+  // The owner's report may have made a restart in place due. No command can be sent from here, so the service is placed
+  // like any other start.
   const due = after.state === 'starting' && events.find((event) => isStopped(event, after.owner));
   return due ? apply(after, due) : after;
 }
@@ -367,7 +368,7 @@ function isStopped(event: ServiceEvent, node: NodeId): boolean {
   return event.type === 'reported' && event.node === node && event.state === 'stopped';
 }
 
-/** A node that left or was fenced runs nothing; at start-up only an operator's confirmation of this start-up counts. */
+/** A node that left or was fenced runs nothing. At startup, only a confirmation given during this startup is valid. */
 function isProven(id: NodeId, record: NodeRecord, input: MergeInput, context: MergeContext): boolean {
   if (input.startUp) return context.confirmedDown.has(id);
   return record.standing === 'fenced' || record.standing === 'left';
@@ -380,6 +381,6 @@ function reportOf(
 ): readonly { readonly node: NodeId; readonly state: 'stopped' | 'running' | 'may-run' }[] {
   const report = services.find((one) => one.service === service);
   if (report !== undefined) return [{ node: member.id, state: report.state }];
-  // A node that does not even know a service which the record gives to it has proven nothing.
+  // If the record assigns the service to a node that does not report it at all, nothing is proven.
   return mayRunOn(entry).includes(member.id) ? [{ node: member.id, state: 'may-run' }] : [];
 }

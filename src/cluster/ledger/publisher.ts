@@ -1,18 +1,18 @@
 /**
- * Publishes a fact that a member knows about itself: tells the coordinator until the ledger says the same. So the fact
+ * Publishes a fact about this member by reporting it to the coordinator until the ledger matches. The fact therefore
  * survives a lost report, the end of a view, and a coordinator of an older version.
  */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Epoch } from '#src/membership/types.ts';
 import type { Request } from '#src/wire/frames.ts';
 
-/** Sends a report to the coordinator; resolves with false when that failed. */
+/** Sends a report to the coordinator. Resolves with false on failure. */
 export type Tell = (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
 
 export interface PublisherDeps<Fact> {
-  /** Key of the ledger's record. */
+  /** The key of the ledger record. */
   readonly key: string;
-  /** The fact as this node knows it now; undefined while there is nothing to publish. */
+  /** The current value of the fact. Undefined while there is nothing to publish. */
   readonly fact: () => Fact | undefined;
   readonly isStored: (fact: Fact) => boolean;
   /** Epoch of the active view; undefined while there is none. */
@@ -27,30 +27,30 @@ export interface Publisher {
   stop(): void;
 }
 
-const AGAIN_MS: Millis = 1_000;
+const RETRY_MS: Millis = 1_000;
 
 export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
-  let telling = false;
+  let sending = false;
   let stopped = false;
-  /** What was told since the last pause: an older coordinator may store it in another form, which never is the same. */
-  let told: string | undefined;
-  let again: Cancel = () => {};
+  /** The last report, to limit repeats. An older coordinator may store it in a form that never compares equal. */
+  let lastSent: string | undefined;
+  let cancelRetry: Cancel = () => {};
 
   function follow(): void {
     const epoch = deps.epoch();
     const fact = deps.fact();
-    if (epoch === undefined || fact === undefined || telling || stopped || deps.isStored(fact)) return;
+    if (epoch === undefined || fact === undefined || sending || stopped || deps.isStored(fact)) return;
     const report = factReport(epoch, deps.key, fact);
     const text = JSON.stringify(report);
-    if (text === told) return;
-    told = text;
-    telling = true;
+    if (text === lastSent) return;
+    lastSent = text;
+    sending = true;
     void deps.tell(report).then(() => {
-      telling = false;
-      again();
+      sending = false;
+      cancelRetry();
       if (stopped) return;
-      again = deps.clock.after(AGAIN_MS, () => {
-        told = undefined;
+      cancelRetry = deps.clock.after(RETRY_MS, () => {
+        lastSent = undefined;
         follow();
       });
     });
@@ -60,12 +60,12 @@ export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
     follow,
     stop() {
       stopped = true;
-      again();
+      cancelRetry();
     },
   };
 }
 
-/** A fact as a report: the first release has no message for facts, so the key stands where a service's id does. */
+/** Encodes a fact as a report. The first release has no message for facts, so the key takes the place of a service ID. */
 export function factReport(epoch: Epoch, key: string, fact: unknown): Parameters<Tell>[0] {
   return { type: 'report', epoch, service: key, resource: '', reason: JSON.stringify(fact) };
 }

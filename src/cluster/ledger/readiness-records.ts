@@ -1,40 +1,40 @@
 /**
- * What speaks against services on a node because of what they stand on, such as a disk that is not up to date: kept in
- * the ledger (`ready:ID`), so that every coordinator places services by it. Pure.
+ * The unmet prerequisites of services on a node, such as a disk that is not up to date. They are kept in the ledger
+ * (`ready:ID`), so that every coordinator can use them for placement.
  */
 import type { Unready } from '#src/agents/agent.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** Value of the record. A service that is missing in it lacks nothing. */
+/** The value of the record. A service that is not listed has all its prerequisites. */
 export interface ReadinessRecord {
-  /** Boot id of the kernel: the record says nothing about a later boot. */
+  /** The node's boot ID. The record does not apply to a later boot. */
   readonly boot: string;
   readonly services: Readonly<Record<string, Unready>>;
 }
 
 const READY = 'ready:';
 const FIELDS = ['start', 'move', 'leave'] as const;
-const NOT_TOLD = 'its disks there have not been looked at yet';
+const NOT_REPORTED = 'its disks on that node have not been checked yet';
 
 export function readinessKey(node: NodeId): string {
   return `${READY}${node}`;
 }
 
-/** The record of a node that runs the kernel `boot`, always in the same order, so that equal ones are equal as text. */
+/** Builds the record in a fixed order, so that equal records serialize identically. */
 export function readinessRecord(boot: string, found: ReadonlyMap<string, Unready>): ReadinessRecord {
   const lacking = [...found].filter(([, unready]) => FIELDS.some((field) => unready[field] !== undefined));
   const sorted = lacking.toSorted(([a], [b]) => (a < b ? -1 : 1));
   return { boot, services: Object.fromEntries(sorted.map(([id, unready]) => [id, inOrder(unready)])) };
 }
 
-/** What speaks against the service on a node that runs the kernel `boot`, by its record. */
+/** The service's unmet prerequisites on a node with the given boot ID. */
 export function unreadyBy(
   record: ReadinessRecord | undefined,
   boot: string | undefined,
   service: string,
 ): Unready {
-  if (record === undefined || record.boot !== boot) return { start: NOT_TOLD, move: NOT_TOLD };
+  if (record === undefined || record.boot !== boot) return { start: NOT_REPORTED, move: NOT_REPORTED };
   return record.services[service] ?? {};
 }
 
@@ -58,9 +58,9 @@ function readRecord(value: unknown): ReadinessRecord | undefined {
 }
 
 function inOrder(unready: Unready): Unready {
-  const said = FIELDS.flatMap((field) => {
+  const reasons = FIELDS.flatMap((field) => {
     const why: unknown = (unready as Unready | null)?.[field];
     return typeof why === 'string' ? [[field, why] as const] : [];
   });
-  return Object.fromEntries(said);
+  return Object.fromEntries(reasons);
 }

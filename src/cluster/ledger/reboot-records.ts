@@ -1,6 +1,6 @@
 /**
- * Updates the directives `reboot:ID` in a new view with quorum, for its coordinator: they end when the node is back in
- * another boot, and fail when the daemon that was meant is gone before it was told to reboot. Pure.
+ * Updates the `reboot:ID` directives on the coordinator of a new quorate view. A directive ends when the node rejoins
+ * with a new boot ID, and fails if the target daemon is gone before it was instructed to reboot.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
@@ -15,7 +15,7 @@ import {
   rebootKey,
 } from './directive-records.ts';
 
-/** Directives that change, by key. `now`: wall clock. */
+/** Returns the changed directives by key. `now` is in wall-clock ms. */
 export function settleReboots(
   ledger: Ledger,
   nodes: readonly NodeId[],
@@ -24,53 +24,53 @@ export function settleReboots(
 ): ReadonlyMap<string, DirectiveRecord> {
   const settled = new Map<string, DirectiveRecord>();
   for (const id of nodes) {
-    const word = directive(ledger, rebootKey(id));
-    if (word?.reboot === undefined) continue;
-    const { target, told } = word.reboot;
+    const record = directive(ledger, rebootKey(id));
+    if (record?.reboot === undefined) continue;
+    const { target, told } = record.reboot;
     const incarnation = members.find((member) => member.id === id)?.incarnation;
     const gone = GONE[nodeRecord(ledger, id).standing];
-    // `reboot` is kept: the node did reboot. An operator who lifts the directive leaves it out.
+    // `reboot` is kept to show that the node did reboot. It is omitted when an operator lifts the directive.
     if (incarnation !== undefined && incarnation.boot !== target.boot)
-      settled.set(rebootKey(id), { on: false, who: '', since: now, reboot: word.reboot });
-    else if (!isToReboot(word)) continue;
+      settled.set(rebootKey(id), { on: false, who: '', since: now, reboot: record.reboot });
+    else if (!isToReboot(record)) continue;
     else if (incarnation !== undefined && !sameIncarnation(incarnation, target))
-      settled.set(rebootKey(id), failing(word, NOT_BOOTED));
+      settled.set(rebootKey(id), failing(record, NOT_BOOTED));
     else if (incarnation === undefined && told === undefined && gone !== undefined)
-      settled.set(rebootKey(id), failing(word, gone));
+      settled.set(rebootKey(id), failing(record, gone));
   }
   return settled;
 }
 
-/** The reboot or reset that this very member is told in that view; undefined when it is not, or not yet. */
+/** The reboot or reset that this exact member has been instructed to perform in the given view, if any. */
 export function rebootNow(
   ledger: Ledger,
   { id, incarnation }: Member,
   view: Epoch | undefined,
 ): Reboot | undefined {
-  const word = directive(ledger, rebootKey(id));
-  if (!isToReboot(word) || !sameIncarnation(word.reboot.target, incarnation)) return undefined;
-  // Between two views nobody is told anything: what was not told yet is no order then.
-  return view !== undefined && sameEpoch(word.reboot.told, view) ? word.reboot : undefined;
+  const record = directive(ledger, rebootKey(id));
+  if (!isToReboot(record) || !sameIncarnation(record.reboot.target, incarnation)) return undefined;
+  // Between views no instruction is valid, and an unset `told` must not match an undefined view.
+  return view !== undefined && sameEpoch(record.reboot.told, view) ? record.reboot : undefined;
 }
 
-/** Whether the node leaves to reboot as told in a view that is over: it takes that back, or is told again. */
+/** Whether the node's instruction to reboot is from an earlier view. It must then abort, or be instructed again. */
 export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined): boolean {
-  const word = directive(ledger, rebootKey(node));
-  return isToReboot(word) && word.reboot.told !== undefined && !sameEpoch(word.reboot.told, view);
+  const record = directive(ledger, rebootKey(node));
+  return isToReboot(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
 }
 
-/** When the node was back after the last reset that its kernel needed, wall-clock ms; undefined when there was none. */
+/** When the node rejoined after the last reset that its kernel required, if any, in wall-clock ms. */
 export function lastReset(ledger: Ledger, node: NodeId): Millis | undefined {
-  const word = ledger.get(rebootKey(node))?.value as DirectiveRecord | null | undefined;
-  const isOver = word?.on === false && word.reboot?.told !== undefined;
-  return isOver && word.reboot?.reset !== undefined ? word.since : undefined;
+  const record = ledger.get(rebootKey(node))?.value as DirectiveRecord | null | undefined;
+  const isOver = record?.on === false && record.reboot?.told !== undefined;
+  return isOver && record.reboot?.reset !== undefined ? record.since : undefined;
 }
 
-/** Why a reboot fails, by standing, when the node is no member. One whose daemon restarts is waited for. */
+/** Why a reboot fails if the node is not a member, by standing. A restarting daemon is waited for. */
 const GONE: Readonly<Partial<Record<NodeStanding, string>>> = {
-  left: 'it left the cluster before it was empty',
-  lost: 'it was lost before it was empty',
-  fenced: 'it was lost before it was empty',
+  left: 'it left the cluster before it was drained',
+  lost: 'it was lost before it was drained',
+  fenced: 'it was lost before it was drained',
 };
 
-const NOT_BOOTED = 'its picketd was restarted, but its host was not booted; see the journal there';
+const NOT_BOOTED = 'its picketd restarted, but the host did not reboot; see the journal on that host';

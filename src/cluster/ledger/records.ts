@@ -1,4 +1,4 @@
-/** The ledger's records as the cluster reads and writes them: services and fences. */
+/** The ledger records of services and fences. */
 import { legacy } from '#src/conditions/legacy.ts';
 import type { FenceWish } from '#src/fencing/fence-types.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -9,29 +9,29 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 export interface FenceRecord {
   readonly node: NodeId;
   readonly by: NodeId;
-  /** `picket fence`: an operator asked for it. */
+  /** An operator requested the fence with `picket fence`. */
   readonly asked: boolean;
-  /** What that operator wants of its power, for whoever goes on with the fence. Absent: as configured. */
+  /** The requested power action, kept for any coordinator that continues the fence. The default is as configured. */
   readonly wish?: FenceWish;
-  /** The node was missing when another one started, and may well be off: its power is read before anything is sent. */
+  /** The node was missing at another node's startup and is probably off, so its power state is read first. */
   readonly lookFirst: boolean;
   readonly state: 'waiting' | 'running' | 'retrying' | 'fenced' | 'called-off';
   readonly method: string;
-  /** The last device that was told to switch; absent before. Older versions leave out this and what follows. */
+  /** The last device that was sent a command, if any. Older versions omit this field and the following ones. */
   readonly device?: string;
-  /** Reason of the fence: why the node counted as lost. */
+  /** Why the node was declared lost. */
   readonly why?: string;
   /** The only known cause is that its heartbeats stopped. Read it with `isSilent`. */
   readonly silent?: boolean;
-  /** ms for which nothing had been heard by then, for each link by name; null where nothing ever was. */
+  /** The ms since the last heartbeat at that time, by link name. Null for a link that never received one. */
   readonly silence?: Readonly<Record<string, number | null>>;
-  /** Address at which the node's host answered ping after that. */
+  /** The address at which the host responded to ping after the loss. */
   readonly answered?: string;
-  /** Its host was asked by ping after that, and did not answer. */
+  /** The host did not respond to ping after the loss. */
   readonly hostSilent?: true;
   /** Time spent in fence agents, in the attempt that succeeded. */
   readonly agentMs?: number;
-  /** From the first order to a device until the power was seen to be off, in the attempt that succeeded. */
+  /** The time from the first command until the power read off, in the attempt that succeeded. */
   readonly offMs?: number;
   /** Wall-clock ms. */
   readonly began: number;
@@ -40,37 +40,37 @@ export interface FenceRecord {
   readonly lastError: string;
   /** The device did not respond in the last attempt. Read it with `isMute`. */
   readonly unreachable?: boolean;
-  /** Wall-clock ms of the next try; null when none is planned. */
+  /** The time of the next attempt in wall-clock ms, or null if none is scheduled. */
   readonly retryAt: number | null;
   readonly evidence: string;
-  /** The node was found off: no device had to switch. */
+  /** The node was already off, so no command was sent. */
   readonly alreadyOff?: true;
-  /** A fence of an earlier view may have switched the node off without anybody having recorded it. */
+  /** A fence in an earlier view may have powered the node off without that being recorded. */
   readonly resumed?: boolean;
-  /** Set while the fenced node is still to be powered on: the action of its fence. */
+  /** The action of the fence, set until the fenced node has been powered on again. */
   readonly restore?: FenceWish;
-  /** Member that tries now, or has confirmed the fence, as the coordinator's own attempts had failed. */
+  /** The member that is attempting or has confirmed the fence after the coordinator's own attempts failed. */
   readonly helper?: NodeId;
-  /** Called off, as the node had booted by itself meanwhile. */
+  /** The fence was canceled because the node had rebooted in the meantime. */
   readonly booted?: true;
-  /** The node is heard, but no member tells it so any more: so its watchdog resets it, or it gives up what it runs. */
+  /** No member echoes the node's heartbeats anymore, so it must stop its services or be reset by its watchdog. */
   readonly unanswered?: true;
 }
 
 const FENCE = 'fence:';
-/** Fences kept in the ledger. */
+/** The number of fences kept in the ledger. */
 export const FENCE_HISTORY = 100;
 
 export function fenceKey(id: string): string {
   return `${FENCE}${id}`;
 }
 
-/** Id of a fence, one per loss: the epoch that declared it, and the node. */
+/** A fence ID is unique per loss. It consists of the epoch that declared the loss and the node. */
 export function fenceId(epoch: number, node: NodeId): string {
   return `${epoch}-${node}`;
 }
 
-/** A fence that is about to begin; `now` in wall-clock ms. */
+/** The record of a fence that is about to start. `now` is in wall-clock ms. */
 export function newFence(
   node: NodeId,
   by: NodeId,
@@ -92,18 +92,18 @@ export function newFence(
   };
 }
 
-const UNTOLD = newFence(0, 0, { asked: false, lookFirst: false }, 0);
-const TOLD = Object.entries(UNTOLD);
+const DEFAULTS = newFence(0, 0, { asked: false, lookFirst: false }, 0);
+const DEFAULT_FIELDS = Object.entries(DEFAULTS);
 
-/** Value as a FenceRecord: another version may have left fields out. Undefined without one. */
+/** Reads a FenceRecord, filling in any fields that another version has omitted. */
 export function readFence(value: unknown): FenceRecord | undefined {
   if (value === undefined || value === null) return undefined;
   const record = value as FenceRecord;
-  const isWhole = TOLD.every(([field, usual]) => usual === null || field in record);
-  return isWhole ? record : { ...UNTOLD, ...record };
+  const isComplete = DEFAULT_FIELDS.every(([field, usual]) => usual === null || field in record);
+  return isComplete ? record : { ...DEFAULTS, ...record };
 }
 
-/** Whether the fence has not ended: neither proven nor called off. */
+/** Whether the fence is neither confirmed nor canceled. */
 export function isOpen({ state }: FenceRecord): boolean {
   return state === 'waiting' || state === 'running' || state === 'retrying';
 }
@@ -113,7 +113,7 @@ export function isSilent({ silent, why }: FenceRecord): boolean {
   return silent ?? legacy.isSilentLoss(why);
 }
 
-/** Whether neither the host nor its fence device answered: both without power, or behind a network that was cut. */
+/** Whether neither the host nor its fence device responded: both have lost power or are unreachable. */
 export function isMute({ hostSilent, attempts, unreachable, lastError }: FenceRecord): boolean {
   return hostSilent === true && attempts > 0 && (unreachable ?? legacy.isUnreachable(lastError));
 }
@@ -130,7 +130,7 @@ export function fenceRecords(
   return found.sort((a, b) => a.record.began - b.record.began);
 }
 
-/** The node's fence that began last. */
+/** The node's most recently started fence. */
 export function lastFenceOf(
   ledger: Ledger,
   node: NodeId,
@@ -138,7 +138,7 @@ export function lastFenceOf(
   return fenceRecords(ledger).findLast(({ record }) => record.node === node);
 }
 
-/** Keys of service records are the services' ids: `service:web`, `vm:web1`. */
+/** The key of a service record is the service ID: `service:web`, `vm:web1`. */
 export function isServiceKey(key: string): boolean {
   return key.startsWith('service:') || key.startsWith('vm:');
 }

@@ -1,26 +1,26 @@
-/** Services that the ledger has and the configuration has no more, and their stand-ins until they are gone. Pure. */
+/** Services that are still in the ledger but no longer in the configuration, and their placeholders. */
 import { SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { isServiceKey } from './records.ts';
 
 /**
- * Ids of services in the ledger that the configuration does not have. Includes those that run nowhere: a node that was
- * away may have brought such a record back, and it would count when a service of that name is added.
+ * The IDs of services that are in the ledger but not in the configuration. Stopped services are included, because a
+ * returning node may have brought back such a record, and it would apply to a new service of the same name.
  */
 export function retiredServices(config: ClusterConfig, ledger: Ledger): readonly string[] {
   const known = new Set(config.services.map(({ id }) => id));
   return [...ledger.keys()].filter((key) => isServiceKey(key) && !known.has(key));
 }
 
-/** The configuration, plus stand-ins for services being removed: without resources, never started by themselves. */
+/** Adds placeholders for services that are being removed. They have no resources and never start automatically. */
 export function withRetired(config: ClusterConfig, ledger: Ledger): ClusterConfig {
   const retired = retiredServices(config, ledger);
   if (retired.length === 0) return config;
-  return { ...config, services: [...config.services, ...retired.map(standIn)] };
+  return { ...config, services: [...config.services, ...retired.map(placeholder)] };
 }
 
-function standIn(id: string): ServiceConfig {
+function placeholder(id: string): ServiceConfig {
   const kind = id.startsWith('vm:') ? 'vm' : 'service';
   const name = id.slice(id.indexOf(':') + 1);
   return { ...SERVICE_DEFAULTS, id, kind, name, autostart: false, recovery: 'disable', resources: [] };

@@ -1,10 +1,10 @@
-/** Services that a node runs, as far as the ledger knows. Pure. */
+/** The services on a node, according to the ledger. */
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { serviceEntry } from './records.ts';
 
-/** Those that run on the node, or may: nobody else can have them before it has stopped them or is off. */
+/** The services that may be running on the node. They cannot start elsewhere until it stops them or is off. */
 export function servicesOn(
   node: NodeId,
   { services }: Pick<ClusterConfig, 'services'>,

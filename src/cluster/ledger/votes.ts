@@ -1,4 +1,4 @@
-/** The part of cluster.xml that quorum is judged by. */
+/** The part of cluster.xml that determines quorum. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What a node has found wrong with itself, such as its cluster.xml, kept in the ledger (`warnings:ID`): whoever asks another
- * node reads it there as well. Pure.
+ * The problems that a node has detected locally, for example in its cluster.xml. They are kept in the ledger
+ * (`warnings:ID`), so that every node can report them.
  */
 
 import { legacySubject } from '#src/conditions/legacy.ts';
@@ -20,9 +20,9 @@ export interface WarningsRecord {
   readonly warnings: readonly StoredWarning[];
 }
 
-/** The ledger must stay small, whatever a node finds. */
-const MOST = 20;
-const LONGEST = 1_000;
+/** These limits keep the ledger small however many problems a node detects. */
+const MAX_WARNINGS = 20;
+const MAX_LENGTH = 1_000;
 
 export function warningsKey(node: NodeId): string {
   return `warnings:${node}`;
@@ -30,14 +30,14 @@ export function warningsKey(node: NodeId): string {
 
 export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
   const stored = warnings
-    .slice(0, MOST)
+    .slice(0, MAX_WARNINGS)
     .map(({ text, steps, since, subject, code, node, summary, action }) => ({
-      text: text.slice(0, LONGEST),
+      text: text.slice(0, MAX_LENGTH),
       steps,
       ...(typeof since === 'number' && { since }),
       ...Object.fromEntries(
         Object.entries({ subject: subject ?? legacySubject(code, node), code, node, summary }).flatMap(
-          ([name, value]) => (typeof value === 'string' ? [[name, value.slice(0, LONGEST)] as const] : []),
+          ([name, value]) => (typeof value === 'string' ? [[name, value.slice(0, MAX_LENGTH)] as const] : []),
         ),
       ),
       ...(isStep(action) && { action }),
@@ -53,7 +53,7 @@ export function readWarnings(text: string): WarningsRecord | undefined {
   return parseJson(text, read);
 }
 
-/** Compares only the fields that every release stores, so that an older coordinator is not sent the same record forever. */
+/** Compares only the fields that every release stores, so that an older coordinator is not sent the record forever. */
 export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarning[]): boolean {
   const [first, second] = [a, b].map((all) =>
     JSON.stringify(all.map(({ text, steps, since }) => [text, steps, since])),
@@ -61,7 +61,7 @@ export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarn
   return first === second;
 }
 
-/** Checks each field: another version may have written the record. */
+/** Checks each field, because another version may have written the record. */
 function read(value: unknown): WarningsRecord | undefined {
   const { warnings } = (value ?? {}) as { readonly warnings?: unknown };
   return Array.isArray(warnings) ? warningsRecord(warnings.filter(isWarning)) : undefined;
@@ -74,5 +74,5 @@ function isWarning(value: unknown): value is StoredWarning {
 
 function isStep(value: unknown): value is Step {
   const { command } = (value ?? {}) as { readonly command?: unknown };
-  return Array.isArray(command) && command.every((word) => typeof word === 'string');
+  return Array.isArray(command) && command.every((argument) => typeof argument === 'string');
 }

@@ -1,6 +1,6 @@
 /**
- * Times by which a node feeds its watchdog: kept in the ledger (`watchdog:ID`), so that a majority knows when that node
- * must have been reset, and in the run folder, so that the next daemon of the same boot uses no longer ones. Pure.
+ * The timing rules by which a node feeds its watchdog. The ledger (`watchdog:ID`) holds them so that a majority can
+ * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax them.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
@@ -10,16 +10,16 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** Value of the record `watchdog:ID`. */
 export interface WatchdogTerms {
-  /** Boot id of the kernel that runs the watchdog: the record says nothing about a later boot. */
+  /** The node's boot ID. The record does not apply to a later boot. */
   readonly boot: string;
   readonly armed: boolean;
-  /** ms after which a heartbeat that a majority has echoed no longer lets the node feed it. */
+  /** How long a heartbeat that a majority has echoed entitles the node to feed the watchdog. */
   readonly patience: Millis;
-  /** ms after the last feeding by which the node has been reset. */
+  /** The longest time from the last feeding until the reset. */
   readonly timeout: Millis;
-  /** A node that owns anything feeds it only with a majority: see watchdog-policy.ts. */
+  /** A node that owns anything feeds the watchdog only with a majority. See watchdog-policy.ts. */
   readonly strict: boolean;
-  /** The DRBD devices of its cluster.xml are up only under that rule, and it takes them down before it says that it has left. */
+  /** The node's DRBD devices are up only under that rule, and it takes them down before it announces that it has left. */
   readonly guardsDisks?: true;
 }
 
@@ -33,7 +33,7 @@ export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | und
   return readTerms(ledger.get(watchdogKey(node))?.value);
 }
 
-/** Terms as a member reported or stored them; undefined when the value is none. */
+/** Reads the terms that a member reported or stored. Undefined if the value is invalid. */
 export function readTerms(value: unknown): WatchdogTerms | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const { boot, armed, patience, timeout, strict, guardsDisks } = value as Partial<WatchdogTerms>;
@@ -49,12 +49,12 @@ export function readTerms(value: unknown): WatchdogTerms | undefined {
   };
 }
 
-/** As a member publishes them; undefined when the text is none of this. */
+/** Parses the terms that a member published. Undefined if the text is invalid. */
 export function publishedTerms(text: string): WatchdogTerms | undefined {
   return parseJson(text, readTerms);
 }
 
-/** Whether the node has `<method name="self">`: the others count it as off by time. */
+/** Whether the node has `<method name="self">`, so that the other nodes treat it as off after a timeout. */
 export function fencesItself(nodes: ClusterConfig['nodes'], node: NodeId): boolean {
   return nodes.find(({ id }) => id === node)?.fence.some((method) => method.self === true) === true;
 }
@@ -72,29 +72,29 @@ export function configuredTerms(
 }
 
 /**
- * Driver of Intel's chipsets. Some count down twice, where the firmware has switched off their interrupt (SMI): the
- * first time only raises a flag. Which of them do can't be seen, and the driver knows one time.
+ * The driver for Intel chipsets. If the firmware has disabled their interrupt (SMI), some count down twice, and the
+ * first expiry only sets a flag. This cannot be detected, and the driver reports a single timeout.
  */
 const MAY_COUNT_TWICE = 'iTCO_wdt';
 
-/** Latest time from the last feeding until that device has reset its host. */
+/** The longest time from the last feeding until the device resets its host. */
 export function latestReset({ identity, timeout }: Pick<Watchdog, 'identity' | 'timeout'>): Millis {
   return identity === MAY_COUNT_TWICE ? 2 * timeout : timeout;
 }
 
-/** Time from when a majority last heard such a node until it has been reset, or owns nothing (fencing.md). */
+/** The time from a majority's last echo until the node has been reset or owns nothing (fencing.md). */
 export function resetWithin({ patience, timeout }: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
   return patience + 2 * timeout;
 }
 
-/** Terms by which others may count on the watchdog of that node, as it runs or was lost; undefined when they can't. */
+/** The terms under which other nodes may rely on the watchdog of the node's recorded boot. Undefined if they cannot. */
 export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
   const terms = watchdogTerms(ledger, node);
   const { boot } = nodeRecord(ledger, node).incarnation ?? {};
   return terms?.armed === true && terms.strict && terms.boot === boot ? terms : undefined;
 }
 
-/** Whether the node, in the boot that was a member last, has said that its DRBD devices outlast neither its watchdog nor its leave. */
+/** Whether the node's last boot as a member has promised that its DRBD devices go down with a reset or a leave. */
 export function guardsDisks(ledger: Ledger, node: NodeId): boolean {
   const terms = watchdogTerms(ledger, node);
   return terms?.guardsDisks === true && terms.boot === nodeRecord(ledger, node).incarnation?.boot;

@@ -1,6 +1,6 @@
 /**
- * The lockspaces of this node: tells the coordinator which its kernel has, who wants to join or leave, and has the kernel do what the
- * coordinator says. One order at a time, and only from the coordinator of the active view.
+ * Manages the lockspaces of this node. It reports the kernel's lockspaces and pending joins and leaves to the coordinator,
+ * and executes commands one at a time, accepting them only from the coordinator of the active view.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -24,7 +24,7 @@ import type { Lockspace } from './plan.ts';
 
 export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly self: NodeId;
-  /** Boot id of this host. */
+  /** The boot ID of this host. */
   readonly boot: string;
   /** Whether anything in cluster.xml needs the lock manager. */
   readonly isNeeded: () => boolean;
@@ -34,31 +34,31 @@ export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' |
   readonly epoch: () => Epoch | undefined;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
-  /** Called when somebody here joins or leaves. */
+  /** Called when a local mount or unmount needs to join or leave a lockspace. */
   readonly changed: () => void;
 }
 
 export interface LockspaceKeeper {
-  /** Takes over what an earlier daemon had, once cluster.xml needs the lock manager. Never rejects. */
+  /** Takes over the state of an earlier daemon, as soon as cluster.xml needs the lock manager. Never rejects. */
   follow(): Promise<void>;
-  /** Obeys the coordinator. Never rejects. */
+  /** Executes a command from the coordinator. Never rejects. */
   answer(order: LockspaceOrder): Promise<LockspaceAnswer>;
-  /** Whether somebody here waits to join or to leave. */
+  /** Whether a local join or leave is pending. */
   isAwaited(): boolean;
-  /** Names of the lockspaces that were started here and not left since. */
+  /** The names of the lockspaces that were started here and have not been left since. */
   names(): readonly string[];
-  /** Whether this kernel may have any, also before that is known. */
+  /** Whether this kernel may have a lockspace, including while that is still unknown. */
   mayHaveAny(): boolean;
   warnings(): readonly Condition[];
   stop(): void;
 }
 
-/** Longest wait of a mount: it can't be killed, so it has to fail before whoever started it gives up. */
+/** The timeout for a mount. A mount cannot be killed, so it must fail before its caller gives up. */
 const JOIN_MS: Millis = 50_000;
-/** Longest wait of an unmount, which can't be killed either. */
+/** The timeout for an unmount, which cannot be killed either. */
 const LEAVE_MS: Millis = 10_000;
-const AGAIN_MS: Millis = 5_000;
-/** dlm_controld is there to stay, and each look starts programs. */
+const RETRY_MS: Millis = 5_000;
+/** A long interval, because dlm_controld is unlikely to go away and each check starts programs. */
 const FOREIGN_MS: Millis = 60_000;
 
 export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeeper {
@@ -68,28 +68,28 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   const events = new Map<string, LockspaceEvent>();
   /** Withdrawals that are not in the notes yet. */
   const unnoted = new Set<string>();
-  /** Lockspaces that the kernel may have started although the notes lack them. It would silently ignore another start without a stop. */
+  /** Lockspaces that the kernel may have started but the notes lack. It silently ignores a second start without a stop. */
   const halfStarted = new Set<string>();
   let notes: LockspaceNotes = NO_NOTES;
-  /** Whether it is known what an earlier daemon noted, or that nothing here is Picket's. */
+  /** Whether the earlier daemon's notes have been read, or the lock manager is known not to be Picket's. */
   let isRead = false;
   let hasNoNotes = false;
   let problem: string | undefined;
-  /** `again`: it did not work, and is tried again later. */
+  /** `again` means that initialization failed and will be retried. */
   let state: 'off' | 'begins' | 'on' | 'again' | 'over' = 'off';
-  /** Whether dlm_controld leads the lock manager: what it has there is not Picket's. */
+  /** Whether dlm_controld controls the lock manager, in which case its lockspaces are not Picket's. */
   let isForeign = false;
   let unfollow: Cancel = () => {};
   let last: Promise<unknown> = Promise.resolve();
 
-  /** Runs one after the other: the kernel and the notes have to agree when the next one looks. */
-  function inTurn<T>(work: () => Promise<T>): Promise<T> {
+  /** Serializes the work, because the kernel and the notes must agree before the next operation reads them. */
+  function enqueue<T>(work: () => Promise<T>): Promise<T> {
     const done = last.then(work);
     last = done.catch(() => undefined);
     return done;
   }
 
-  /** Also ends whoever else uses the lock manager, in the order in which the host shuts down. */
+  /** The suggested reboot also stops any other user of the lock manager, in the host's normal shutdown order. */
   function reboot(): string {
     const own = deps.config().nodes.find(({ id }) => id === deps.self);
     return commandLine(picket('reboot', own?.name ?? String(deps.self)));
@@ -113,8 +113,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   /**
-   * While no program holds the lockspaces, the kernel leaves one without an event. On a kernel where a withdrawal leaves the
-   * lockspace, that may have been one.
+   * While no program holds the lockspaces, the kernel leaves one without an event. On a kernel where a withdrawal
+   * leaves the lockspace, a vanished lockspace must therefore be treated as withdrawn.
    */
   async function noteVanished(found: ReadonlyMap<string, unknown>): Promise<void> {
     for (const name of Object.keys(notes.started)) {
@@ -136,44 +136,46 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const known = await file.read();
     hasNoNotes = known === undefined;
     const [peers, lockspaces] = [await lockManager.peers(), await lockManager.lockspaces()];
-    const isUsed = peers.length > 0 || [...lockspaces.values()].some((told) => told.length > 0);
+    const isUsed = peers.length > 0 || [...lockspaces.values()].some((members) => members.length > 0);
     isForeign = await lockManager.isLedByOthers();
     if (isForeign) isRead = true;
     if (isForeign || (known === undefined && isUsed))
       throw new HostError(
         'EBUSY',
-        `the lock manager is in use already, and not by Picket: systemctl disable dlm corosync, then ${reboot()}`,
+        `the lock manager is already in use by another program. Run systemctl disable dlm corosync, then ${reboot()}`,
       );
     notes = known ?? NO_NOTES;
     isRead = true;
     await lockManager.begin(deps.config().name);
-    if (notes.answering !== undefined) await tellKernel(notes.answering);
+    if (notes.answering !== undefined) await answerKernel(notes.answering);
     await noteVanished(lockspaces);
     for (const [name, members] of lockspaces) if (members.length > 0) halfStarted.add(name);
     const isUnclear = notes.taking === true;
     await note({ taking: true });
-    // Who began to join before anybody listened is not told of.
-    const early = [...lockspaces].flatMap(([lockspace, told]) => (told.length === 0 ? [lockspace] : []));
-    const { held, end } = await lockManager.follow(deps.runFolder, told, (how) => {
+    // There is no event for a join that began before the listener started.
+    const early = [...lockspaces].flatMap(([lockspace, members]) =>
+      members.length === 0 ? [lockspace] : [],
+    );
+    const { held, end } = await lockManager.follow(deps.runFolder, onEvent, (how) => {
       log.warn(
         { reason: how },
-        'the program that holds the lockspaces has ended: they stand still until they are started anew',
+        'the process that holds the lockspaces has exited; they are blocked until they are restarted',
       );
-      again();
+      retryLater();
     });
     unfollow = end;
     const started = held && !isUnclear ? notes.started : allStopped(notes.started);
     await note({ started, taking: false });
-    // Until the kernel has an address of its own, it refuses every mount.
+    // The kernel refuses every mount until it has its own address.
     await introduce(deps.self, deps.boot);
-    for (const lockspace of early) if (!events.has(lockspace)) told({ lockspace, joins: true, number: 1 });
+    for (const lockspace of early) if (!events.has(lockspace)) onEvent({ lockspace, joins: true, number: 1 });
   }
 
-  function again(): void {
+  function retryLater(): void {
     unfollow();
     if (state === 'over') return;
     state = 'again';
-    clock.after(isForeign ? FOREIGN_MS : AGAIN_MS, () => {
+    clock.after(isForeign ? FOREIGN_MS : RETRY_MS, () => {
       if (state === 'again') state = 'off';
       void follow();
     });
@@ -183,74 +185,74 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     if (state !== 'off' || !deps.isNeeded()) return;
     state = 'begins';
     try {
-      await inTurn(begin);
+      await enqueue(begin);
       problem = undefined;
       if (state === 'begins') state = 'on';
       deps.changed();
     } catch (error) {
       if (!(error instanceof HostError)) throw error;
       problem = error.message;
-      again();
+      retryLater();
     }
   }
 
-  function told(event: LockspaceEvent): void {
+  function onEvent(event: LockspaceEvent): void {
     events.set(event.lockspace, event);
     if (!isPending(event)) return;
     if (event.withdrawn) unnoted.add(event.lockspace);
     deps.changed();
-    clock.after(event.joins ? JOIN_MS : LEAVE_MS, () => void inTurn(() => giveUp(event)).catch(complain));
+    clock.after(event.joins ? JOIN_MS : LEAVE_MS, () => void enqueue(() => giveUp(event)).catch(logFailure));
   }
 
   function isPending({ lockspace, number }: LockspaceEvent): boolean {
     return number > (notes.settled[lockspace] ?? 0);
   }
 
-  /** Nobody leads the lockspace. Who wants to leave it has no lock there any more, and needs nobody's consent; a withdrawal stays in the notes. */
+  /** Handles a timed-out event. A leave needs no consent, as the node holds no locks. A withdrawal stays in the notes. */
   async function giveUp(event: LockspaceEvent): Promise<void> {
     const { lockspace, joins } = event;
     if (state === 'over' || events.get(lockspace) !== event || !isPending(event)) return;
     if (!joins) return settle(lockspace, 'left');
-    log.warn({ lockspace }, 'the lockspace can not be joined in time: its mount fails');
+    log.warn({ lockspace }, 'timed out joining the lockspace; the mount will fail');
     await settle(lockspace, 'refused');
   }
 
-  /** Noted first: a node that had joined, and was taken for one that joins, would lose its locks on the others. */
+  /** Writes the note first, because a joined node that is mistaken for a joining one loses its locks on other nodes. */
   async function settle(lockspace: string, how: Answering['how']): Promise<void> {
     const event = events.get(lockspace);
-    // An unmount that has waited too long is over by itself, and a mount may have begun before the order for the unmount is here.
+    // An unmount may have timed out, and a new mount may have begun before the command for the unmount arrives.
     if (event === undefined || !isPending(event) || event.joins === (how === 'left')) return;
     const answering = { lockspace, how };
     await note({ settled: { ...notes.settled, [lockspace]: event.number }, answering });
-    await tellKernel(answering);
+    await answerKernel(answering);
   }
 
   /**
-   * The next daemon repeats an answer that may be missing, without which a mount waits for ever. One that is given twice counts for the
-   * next wait, too: that is an unmount, which needs nobody's consent.
+   * The next daemon repeats an answer that may have been lost, because a mount would otherwise wait forever. A duplicate
+   * answer also ends the next wait, which is harmless, because that is an unmount and needs no consent.
    */
-  async function tellKernel({ lockspace, how }: Answering): Promise<void> {
+  async function answerKernel({ lockspace, how }: Answering): Promise<void> {
     await lockManager.settle(lockspace, how);
     const { [lockspace]: _, ...others } = notes.started;
     await note({ answering: undefined, ...(how !== 'joined' && { started: others }) });
   }
 
-  async function look(): Promise<readonly Lockspace[]> {
+  async function inspect(): Promise<readonly Lockspace[]> {
     const found = await lockManager.lockspaces();
     await noteVanished(found);
     const replaying = new Set<string>();
     for (const name of found.keys()) if (await lockManager.replaysOnLeave(name)) replaying.add(name);
     return [...new Set([...found.keys(), ...withdrawn()])].flatMap((name): readonly Lockspace[] => {
-      // A withdrawal hides a new mount: the kernels replay nothing for a member that is removed and added in the same start.
+      // A withdrawal hides a new mount, since no journal is replayed for a member that is removed and added in one start.
       const phase = phaseOf(name);
       if (phase === 'joining' || phase === 'withdrawn')
         return [{ name, phase, round: undefined, members: [], stopped: false }];
       const started = notes.started[name];
       if (started !== undefined)
         return [{ name, phase, ...started, replays: replaying.has(name), clean: phase === 'leaving' }];
-      // Somebody has just begun to join, and is about to say so.
+      // A join has just begun, and its event is about to arrive.
       if (found.get(name)?.length === 0) return [];
-      throw new HostError('ENOENT', `nobody knows who else has the lockspace ${name}: ${reboot()}`);
+      throw new HostError('ENOENT', `the other members of lockspace ${name} are unknown. Run: ${reboot()}`);
     });
   }
 
@@ -263,7 +265,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const mayRun = (name: string): boolean =>
       had.includes(name) || (halfStarted.has(name) && phaseOf(name) === 'joining');
     await Promise.all(lockspaces.filter(mayRun).map((name) => lockManager.stop(name)));
-    // Before any of them goes on: a kernel refuses a node that it does not know, and is asked again 5 s later.
+    // This must precede any start, because a kernel rejects an unknown node, which then retries only after 5 s.
     for (const [id, boot] of boots) await introduce(id, boot);
   }
 
@@ -296,7 +298,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     await lockManager.removePeer(id);
   }
 
-  /** A node that has booted since is a new one: what it had before has to be recovered. */
+  /** A node that has rebooted is added as a new peer, so that its earlier state is recovered. */
   async function introduce(id: NodeId, boot: string): Promise<void> {
     if (notes.peers[id] === boot) return;
     const node = deps.config().nodes.find((one) => one.id === id);
@@ -307,37 +309,37 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     await note({ peers: { ...notes.peers, [id]: boot } });
   }
 
-  async function obey(order: LockspaceOrder): Promise<LockspaceAnswer> {
-    // Also what has waited here for its turn: another coordinator may have decided since.
+  async function execute(order: LockspaceOrder): Promise<LockspaceAnswer> {
+    // The check is repeated after the wait in the queue, because another coordinator may have taken over.
     await deps.confirmed();
-    if (!sameEpoch(deps.epoch(), order.epoch)) return { problem: 'that view is over' };
+    if (!sameEpoch(deps.epoch(), order.epoch)) return { problem: 'that view has ended' };
     if (state === 'off') return { lockspaces: [] };
-    if (state !== 'on') return without();
+    if (state !== 'on') return inactiveAnswer();
     if (order.step === 'stop') await stop(order);
     if (order.step === 'start') await start(order);
-    return { lockspaces: await look() };
+    return { lockspaces: await inspect() };
   }
 
-  /** Answer of a node whose lock manager Picket does not lead, or not yet. */
-  async function without(): Promise<LockspaceAnswer> {
+  /** The reply of a node whose lock manager is not, or not yet, under Picket's control. */
+  async function inactiveAnswer(): Promise<LockspaceAnswer> {
     // After a withdrawal, only the notes show that other nodes must still wait for this one.
     const isNoted = isRead ? names().length > 0 : !hasNoNotes;
     if (!isNoted && (await lockManager.lockspaces()).size === 0) return { lockspaces: [] };
     return {
-      problem: problem ?? 'it is about to take its lockspaces over',
+      problem: problem ?? 'it has not taken over its lockspaces yet',
       ...(isForeign && { foreign: true }),
     };
   }
 
-  function complain(error: unknown): void {
+  function logFailure(error: unknown): void {
     if (!(error instanceof HostError)) throw error;
-    log.warn({ error: error.message }, "the kernel's lock manager does not do what it is told");
+    log.warn({ error: error.message }, "the kernel's lock manager failed to execute a command");
   }
 
   return {
     follow,
     answer: (order) =>
-      inTurn(() => obey(order)).catch((error: unknown) => {
+      enqueue(() => execute(order)).catch((error: unknown) => {
         if (!(error instanceof HostError)) throw error;
         return { problem: error.message };
       }),

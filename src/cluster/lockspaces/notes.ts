@@ -1,6 +1,6 @@
 /**
- * What this node has told its kernel about lockspaces, for the next daemon. Another boot knows nothing of it, as the kernel does not.
- * Each note is written so that a crash at any instant leads to one start too many, never to one too few.
+ * Records the lockspace configuration that this node has given its kernel, for the next daemon. Like the kernel's state,
+ * the notes last for one boot. They are written so that a crash can cause an extra start, but never a missing one.
  */
 import { parseJson } from '#src/host/json.ts';
 import type { Files } from '#src/host/ports.ts';
@@ -8,7 +8,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Round } from './plan.ts';
 
 export interface LockspaceNotes {
-  /** Boot ids of the nodes that the kernel may connect to. One without a boot id is being added or removed. */
+  /** The boot IDs of the nodes that the kernel may connect to. A node without one is being added or removed. */
   readonly peers: Readonly<Record<NodeId, string>>;
   readonly started: Readonly<Record<string, StartNote>>;
   readonly settled: Readonly<Record<string, number>>;
@@ -16,7 +16,7 @@ export interface LockspaceNotes {
   readonly withdrawn: readonly string[];
   /** The answer to an event that may not have reached the kernel. */
   readonly answering?: Answering | undefined;
-  /** Whether a daemon was about to learn if they stand still: who asks again is not told any more. */
+  /** A daemon was about to learn whether the lockspaces are stopped. That information is available only once. */
   readonly taking?: boolean;
 }
 

@@ -1,27 +1,27 @@
-/** What the coordinator has a member do with its lockspaces, and the answers: as they travel, in JSON. */
+/** The coordinator's lockspace commands and the members' replies, as they are sent in JSON. */
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import type { Lockspace, Round } from './plan.ts';
 import type { ShownLockspaces } from './shown.ts';
 
-/** Key of the report by which a member tells that somebody there joins a lockspace or leaves it. */
+/** The key of the report that announces a pending join or leave on a member. */
 export const LOCKSPACES_KEY = 'lockspaces';
 
-/** Every order is answered with what the member has afterwards. */
+/** The reply to every command lists the member's lockspaces afterwards. */
 export type LockspaceOrder = { readonly epoch: Epoch } & (
   | { readonly step: 'look' }
-  /** What status shows of them. An earlier version takes it for a look. */
+  /** Carries the lockspace status. An earlier version treats it as `look`. */
   | { readonly step: 'show'; readonly shown: ShownLockspaces }
   | {
       readonly step: 'stop';
       readonly lockspaces: readonly string[];
-      /** Boot ids of the members of the view, and of nodes that have left it: in a later boot nothing of an earlier one is left. */
+      /** The boot IDs of the members and of nodes that have left. No state survives into a later boot. */
       readonly boots: LockspaceBoots;
     }
   | {
       readonly step: 'start';
       readonly round: Round;
       readonly lockspaces: readonly LockspaceStart[];
-      /** Nodes that are proven off. */
+      /** The nodes that are confirmed off. */
       readonly off: readonly NodeId[];
     }
 );
@@ -40,14 +40,14 @@ export interface LockspaceStart {
 export type LockspaceAnswer =
   | { readonly lockspaces: readonly Lockspace[] }
   /**
-   * Why the member can't tell, or did not obey; in one line. `foreign`: dlm_controld leads the lock manager there, so what it has is not
-   * Picket's to lead, nor to wait for when the node leaves.
+   * Why the member cannot report or did not execute the command, in one line. `foreign` means that dlm_controld controls
+   * its lock manager, so Picket neither manages its lockspaces nor waits for them when the node leaves.
    */
   | { readonly problem: string; readonly foreign?: boolean };
 
 const PHASES: readonly string[] = ['joining', 'in', 'leaving', 'withdrawn'];
 
-/** Answer of a member: an older version says something else, and its kernel may have lockspaces that dlm_controld leads. */
+/** Parses a reply. An older version replies differently, and may have lockspaces that dlm_controld controls. */
 export function readAnswer(value: unknown): LockspaceAnswer {
   if (value instanceof Error) return { problem: value.message };
   const { lockspaces, problem, foreign } = (value ?? {}) as Partial<
@@ -56,7 +56,7 @@ export function readAnswer(value: unknown): LockspaceAnswer {
   if (typeof problem === 'string') return { problem, ...(foreign === true && { foreign }) };
   return Array.isArray(lockspaces) && lockspaces.every(isLockspace)
     ? { lockspaces }
-    : { problem: 'its answer is not understood' };
+    : { problem: 'its reply is not recognized' };
 }
 
 function isLockspace(value: unknown): value is Lockspace {

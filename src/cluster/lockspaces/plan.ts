@@ -1,46 +1,46 @@
 /**
- * Which lockspaces of the kernels' lock manager have to be told new members, from what each node has. A lockspace must never
- * go on while a node has it that the others do not count as a member, and never with different members on two nodes. Pure.
+ * Decides which lockspaces need a new member list, based on the state of each node. A lockspace must never run while a
+ * node that is not in its member list still has it, or with different member lists on two nodes.
  */
 import type { NodeId } from '#src/membership/types.ts';
 
-/** A start of a lockspace on all its members: number of the view, and a count within it. */
+/** Identifies a start of a lockspace on all its members, by the view number and a counter within the view. */
 export type Round = readonly [view: number, count: number];
 
-/** A lockspace as one node has it. */
+/** The state of a lockspace on one node. */
 export interface Lockspace {
   readonly name: string;
   /**
-   * `joining`, `leaving`: a mount or an unmount on that node waits for it. `withdrawn`: the node has left with a dirty journal. An earlier
-   * version as coordinator rejects that phase, treats the node as unreachable, and therefore waits for its fence.
+   * `joining` and `leaving` mean that a mount or an unmount is waiting. `withdrawn` means that the node has left with a
+   * dirty journal. An older coordinator rejects that phase, treats the node as unreachable, and waits for its fence.
    */
   readonly phase: 'joining' | 'in' | 'leaving' | 'withdrawn';
-  /** Its last start there; undefined before the first. */
+  /** The last start on that node. Undefined before the first. */
   readonly round: Round | undefined;
-  /** Members that it was told then. */
+  /** The member list of that start. */
   readonly members: readonly NodeId[];
-  /** Whether it was stopped since. */
+  /** Whether the lockspace has been stopped since. */
   readonly stopped: boolean;
-  /** Whether the node can replay the journal of a withdrawn node that is still up. Earlier versions cannot, and omit the field. */
+  /** Whether the node can replay the journal of a withdrawn node that is still up. Absent in older versions. */
   readonly replays?: boolean;
-  /** Whether the node is leaving after a normal unmount. Earlier versions cannot distinguish that from a withdrawal, and omit the field. */
+  /** Whether the node is leaving after a normal unmount rather than a withdrawal. Absent in older versions. */
   readonly clean?: boolean;
 }
 
 export interface LockspacesSeen {
-  /** Lockspaces of each member of the view; undefined for one that did not answer. */
+  /** The lockspaces of each member of the view. Undefined for a member that did not respond. */
   readonly seen: ReadonlyMap<NodeId, readonly Lockspace[] | undefined>;
-  /** Nodes outside the view whose kernels may go on: lost and not proven off, or with a daemon that restarts. */
+  /** Nodes outside the view whose kernels may still run: lost but not confirmed off, or restarting their daemon. */
   readonly absent: ReadonlySet<NodeId>;
 }
 
 export interface LockspacePlan {
   readonly name: string;
-  /** Members that it has, or is to get. */
+  /** The current or planned members. */
   readonly members: readonly NodeId[];
-  /** `waits`: it has to be started anew, but others may still have it. */
+  /** `waits` means that the lockspace must be restarted, but other nodes may still have it. */
   readonly kind: 'settled' | 'waits' | 'round';
-  /** Nodes for which it waits. */
+  /** The nodes that it is waiting for. */
   readonly waitsFor: readonly NodeId[];
   /** Members that join with this round, and nodes that leave. */
   readonly fresh: readonly NodeId[];
@@ -51,9 +51,9 @@ export interface LockspacePlan {
   readonly withdrawn: readonly NodeId[];
   /** Members that can replay the journal of a withdrawn node only after that node is fenced. */
   readonly cannotReplay: readonly NodeId[];
-  /** Nodes that still have it, though it went on without them: only a reboot helps them. */
+  /** Nodes that still have the lockspace although it continued without them. They must be rebooted. */
   readonly evicted: readonly NodeId[];
-  /** Whether a member has it stopped. */
+  /** Whether the lockspace is stopped on any member. */
   readonly stopped: boolean;
 }
 
@@ -97,9 +97,9 @@ function planOne(
   const before = sorted([...new Set(started.flatMap((one) => one.members))]);
   const silent = [...seen].flatMap(([node, lockspaces]) => (lockspaces === undefined ? [node] : []));
   const unclear = new Set([...absent, ...silent]);
-  // Where nobody has it yet, anybody may. So it is where it was stopped: another node may have joined with the start that did not arrive.
-  const anybody = started.every(({ stopped }) => stopped);
-  const holders = anybody ? [...unclear] : before.filter((node) => unclear.has(node));
+  // If it is new or stopped everywhere, any node may have it: one may have joined in a start that did not arrive here.
+  const mayBeAnywhere = started.every(({ stopped }) => stopped);
+  const holders = mayBeAnywhere ? [...unclear] : before.filter((node) => unclear.has(node));
   const waitsFor = sorted([...new Set([...holders, ...evicted, ...needFence])]);
   const isSettled =
     fresh.length === 0 &&

@@ -1,6 +1,6 @@
 /**
- * Leads the lockspaces of all members through changes, as coordinator of one view: stops them wherever they are, then starts them
- * with the same members. Where a node may still have one though nobody hears it, that waits for its fence.
+ * Coordinates lockspace membership changes during one view. A lockspace is stopped on all nodes and then started with
+ * the same member list everywhere. If an unreachable node may still have it, the change waits for that node's fence.
  *
  * Each kernel first learns which nodes are dead or have rebooted. Otherwise it would treat them as unmounted, skip their
  * journals, and lose their last writes. A helper process that outlives the daemon holds the lockspaces, so a daemon
@@ -13,41 +13,41 @@ import { type LockspacePlan, type LockspacesSeen, planLockspaces } from './plan.
 
 export interface LockspaceRoundsDeps {
   readonly view: View;
-  /** Gives an order to a member, once this node is sure of its view. Never rejects. */
+  /** Sends a command to a member, after this node has confirmed its view. Never rejects. */
   readonly order: (member: Member, order: LockspaceOrder) => Promise<LockspaceAnswer>;
-  /** Whether this view may decide who still has a lockspace: see Coordinator.decisionsBlocked. */
+  /** Whether this view may decide on lockspace membership. See Coordinator.decisionsBlocked. */
   readonly mayDecide: () => boolean;
   /** See LockspacesSeen. */
   readonly absent: () => ReadonlySet<NodeId>;
-  /** Nodes that are proven off. */
+  /** The nodes that are confirmed off. */
   readonly off: () => readonly NodeId[];
-  /** Boot ids of nodes that have left after they had stopped everything. */
+  /** The boot IDs of the nodes that left the cluster cleanly. */
   readonly left: () => LockspaceBoots;
   readonly clock: Clock;
-  /** Called when they have been looked at. */
+  /** Called after the members have been queried. */
   readonly changed: () => void;
 }
 
 export interface LockspaceRounds {
-  /** Looks at all members, and does what is due. Call it when a member has said so, or a node is proven off. */
+  /** Queries all members and makes the due changes. Call this after a member's report or a confirmed fence. */
   look(): void;
-  /** Resolves when the round that is under way is over, or has to wait for something; undefined when none is. */
+  /** Resolves when the current round has finished or has to wait. Undefined if no round is in progress. */
   underWay(): Promise<void> | undefined;
   /** Lockspaces as last seen. */
   known(): readonly LockspacePlan[];
-  /** Whether that member had a lockspace when it answered last. Before its first answer any may have one, and so may a node outside the view. */
+  /** Whether the node had a lockspace in its last reply. True before its first reply, and for nodes outside the view. */
   has(node: NodeId): boolean;
   stop(): void;
 }
 
-/** Pause before another try, when a member did not answer or a lockspace has to wait. */
-const AGAIN_MS: Millis = 1_000;
+/** The retry delay after a member did not respond or a lockspace had to wait. */
+const RETRY_MS: Millis = 1_000;
 
 export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRounds {
   const { view, clock } = deps;
   const { epoch, members } = view;
   let plans: readonly LockspacePlan[] = [];
-  /** Members that had a lockspace when they answered last, or have not answered yet. */
+  /** The members that had a lockspace in their last reply, or have not replied yet. */
   const holders = new Set<NodeId>(members.map(({ id }) => id));
   let count = 0;
   let isBusy = false;
@@ -56,7 +56,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
   let isOver = false;
   let cancel: () => void = () => {};
 
-  /** Gives everybody an order; undefined for who did not obey. */
+  /** Sends a command to every member. The result is undefined for a member that did not execute it. */
   async function all(
     orderFor: (node: NodeId) => LockspaceOrder | undefined,
   ): Promise<LockspacesSeen['seen']> {
@@ -72,7 +72,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
     return new Map(answers);
   }
 
-  /** False when something has to be tried again later. */
+  /** Runs one round. Resolves with false if a later retry is needed. */
   async function once(): Promise<boolean> {
     const seen = await all(() => ({ epoch, step: 'look' }));
     if (isOver) return true;
@@ -92,7 +92,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
       return here.length === 0 ? undefined : { epoch, step: 'stop', lockspaces: here, boots };
     });
     if (isOver) return true;
-    // A stop may take long, and what was recorded when it began may have turned out wrong.
+    // A stop can take a long time, and the records it was based on may have been invalidated since.
     if (isUnanswered(stopped) || !deps.mayDecide()) return false;
     count += 1;
     const started = await start(
@@ -104,12 +104,12 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
     const isWithdrawn = due.some((plan) => plan.withdrawn.length > 0);
     if (isWithdrawn && isUnanswered(await start(due, (plan, node) => plan.withdrawn.includes(node))))
       return isDue;
-    // Look again: others may have joined meanwhile.
+    // Other nodes may have joined during the round, so the members are queried again.
     isDue = true;
     return true;
   }
 
-  /** Sends each member the start of the lockspaces that concern it. */
+  /** Sends each member the start command for the lockspaces that concern it. */
   function start(
     due: readonly LockspacePlan[],
     concerns: (plan: LockspacePlan, node: NodeId) => boolean,
@@ -132,7 +132,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
       isDone = await once();
     }
     isBusy = false;
-    if (!isDone && !isOver) cancel = clock.after(AGAIN_MS, look);
+    if (!isDone && !isOver) cancel = clock.after(RETRY_MS, look);
   }
 
   function look(): void {

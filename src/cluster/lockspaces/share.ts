@@ -1,4 +1,4 @@
-/** Tells the other members what status shows of the lockspaces: only the coordinator of their view sees those on all nodes. */
+/** Sends the lockspace status to the other members, because only the coordinator sees the state of all nodes. */
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Member } from '#src/membership/types.ts';
 import { NOTHING_SHOWN, type ShownLockspaces } from './shown.ts';
@@ -6,34 +6,34 @@ import { NOTHING_SHOWN, type ShownLockspaces } from './shown.ts';
 export interface ShareDeps {
   /** The other members of the view. */
   readonly members: readonly Member[];
-  /** Resolves with whether that member has been told. Never rejects. */
+  /** Resolves with whether the member received the status. Never rejects. */
   readonly tell: (member: Member, shown: ShownLockspaces) => Promise<boolean>;
   readonly clock: Clock;
 }
 
 export interface Share {
-  /** Tells each member what has changed, until it answers. */
+  /** Sends a changed status to each member, retrying until it replies. */
   show(next: ShownLockspaces): void;
   stop(): void;
 }
 
-const AGAIN_MS: Millis = 1_000;
+const RETRY_MS: Millis = 1_000;
 
 export function createShare({ members, tell, clock }: ShareDeps): Share {
   const nothing = JSON.stringify(NOTHING_SHOWN);
   const busy = new Set<Member>();
-  /** What each member was told last. */
-  const told = new Map<Member, string>();
+  /** The last status that each member received. */
+  const delivered = new Map<Member, string>();
   let shown = NOTHING_SHOWN;
   let text = nothing;
   let isOver = false;
 
   async function follow(member: Member): Promise<void> {
     busy.add(member);
-    while (!isOver && (told.get(member) ?? nothing) !== text) {
+    while (!isOver && (delivered.get(member) ?? nothing) !== text) {
       const sent = text;
-      if (await tell(member, shown)) told.set(member, sent);
-      else await pause(clock, AGAIN_MS);
+      if (await tell(member, shown)) delivered.set(member, sent);
+      else await pause(clock, RETRY_MS);
     }
     busy.delete(member);
   }

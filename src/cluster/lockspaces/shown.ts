@@ -1,4 +1,4 @@
-/** What status shows of the lockspaces, by what the coordinator has seen of them on all members. Pure. */
+/** Builds the lockspace status from the coordinator's observations of all members. */
 
 import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
 import { asWait, condition } from '#src/conditions/catalog.ts';
@@ -8,7 +8,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LockspacePlan } from './plan.ts';
 
-/** As it also travels from the coordinator to the other members, in JSON. */
+/** The coordinator also sends this to the other members, in JSON. */
 export interface ShownLockspaces {
   readonly lockspaces: readonly LockspaceStatus[];
   /** The conditions as text, for released members. */
@@ -19,14 +19,14 @@ export interface ShownLockspaces {
 
 export interface ShownInput {
   readonly plans: readonly LockspacePlan[];
-  /** Nodes whose daemon restarts. Their kernels go on, and the others with them. */
+  /** The nodes whose daemon is restarting. Their kernels keep running, so the lockspaces are not blocked. */
   readonly restarting: ReadonlySet<NodeId>;
-  /** Why the view decides nothing now; undefined when it may. */
+  /** Why the view cannot make decisions. Undefined if it can. */
   readonly undecided: string | undefined;
   readonly nodeName: (id: NodeId) => string;
   /** Wall-clock ms. */
   readonly now: Millis;
-  /** What was shown last, also in an earlier view: what has not changed since goes on being as old as it is. */
+  /** The previous status, possibly from an earlier view. An unchanged state keeps its `since`. */
   readonly before: readonly LockspaceStatus[];
 }
 
@@ -44,7 +44,7 @@ export function showLockspaces(input: ShownInput): ShownLockspaces {
   };
 }
 
-/** What a member was told; nothing when a later version says it in another way. */
+/** Parses the status that a member received. Empty if a later version uses another format. */
 export function readShown(value: unknown): ShownLockspaces {
   const { lockspaces, waits, conditions } = (value ?? {}) as Partial<ShownLockspaces>;
   if (!Array.isArray(lockspaces) || !Array.isArray(waits)) return NOTHING_SHOWN;
@@ -73,7 +73,7 @@ function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
   };
 }
 
-/** Whether only daemons are missing: the kernels have the lockspace as they were told, and nobody joins it or leaves it. */
+/** Whether only daemons are missing: the lockspace is running in all kernels, and no join or leave is pending. */
 function isComplete(
   { waitsFor, fresh, left, stopped }: LockspacePlan,
   restarting: ReadonlySet<NodeId>,
@@ -89,8 +89,8 @@ function whyBlocked(
   const names = (nodes: readonly NodeId[]): string => nodes.map(nodeName).join(', ');
   if (cannotReplay.length > 0)
     return `GFS2 has withdrawn on ${names(withdrawn)}, and the kernel or Picket on ${names(cannotReplay)} is too old to replay its journal without a fence`;
-  if (waitsFor.length > 0) return `${names(waitsFor)} may still have it`;
-  return undecided ?? 'its members change';
+  if (waitsFor.length > 0) return `${names(waitsFor)} may still be using it`;
+  return undecided ?? 'its membership is changing';
 }
 
 function waitOf(

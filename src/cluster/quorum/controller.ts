@@ -1,6 +1,6 @@
 /**
- * Everything at a node that depends on quorum: the verdict and the witness behind it, the new view when the verdict
- * changes, what happens to the services here without it, and the ping targets of two nodes.
+ * Connects everything on a node that depends on quorum: the verdict and the witness, forming a new view when the
+ * verdict changes, the handling of local services without quorum, and the ping targets of a two-node cluster.
  *
  * A node that is fenced by its watchdog keeps its DRBD devices up only while a majority responds. A Secondary that
  * outlasted its fence would stay UpToDate next to a peer that has continued.
@@ -51,25 +51,25 @@ export interface QuorumController
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   votePromised(): boolean;
   /**
-   * Whether the view being formed may fence and start. Throws, so that it is not formed, when it is the first one after
-   * a start, may not, and nobody accounts for a missing node: later views trust what this one says of that node.
+   * Whether the view being formed may fence and start services. Throws to abort the first view after a start if it has
+   * no quorum and a missing node is unaccounted for, because later views would trust its record of that node.
    */
   merged(input: MergeInput, confirmedDown: ReadonlyMap<NodeId, unknown>): boolean;
-  /** Whether this node's view may fence and start, as it was formed and as it is now; for its coordinator. */
+  /** For the coordinator: whether the view had quorum when it was formed, and still has it. */
   verdict(view: View): QuorumVerdict;
   cutOff(): Promise<CutOff>;
-  /** Check before the first shot at the node; for the coordinator. */
+  /** For the coordinator: the check before the first power-off command for the node. */
   permit(node: NodeId): FenceRequest['permit'];
   viewChanged(): void;
   forbidsStart(): string | undefined;
   forbidsGroundwork(): string | undefined;
-  /** Takes down what must not be up without the watchdog, as this node leaves. False when something has stayed. */
+  /** When leaving, takes down the devices that must not be up without the watchdog. False if any is still up. */
   letGo(): Promise<boolean>;
   readonly watchdog: WatchdogController | undefined;
   witness(): WitnessStatus | undefined;
 }
 
-/** What membership asks of the quorum controller, which is made after it. */
+/** The quorum callbacks for membership, which is constructed before the quorum controller. */
 export function quorumDelegate(
   quorum: () => QuorumController,
 ): Required<Pick<MembershipDelegate, 'proposing' | 'votePromised' | 'quorate' | 'feedsBmc'>> {
@@ -137,8 +137,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     });
 
   /**
-   * Whether DRBD's devices are up only under the watchdog. The peer's DRBD is told that this node is off when time has run
-   * out: a copy that stayed up would remain UpToDate, and be promoted later without what the peer wrote since.
+   * Whether DRBD devices may be up only under the watchdog. After the timeout, the peer's DRBD treats this node as off.
+   * A copy that stayed up would remain UpToDate, and could later be promoted without the peer's newer writes.
    */
   function guardsDisks(): boolean {
     return watchdog?.guardsDisks() === true;
@@ -146,7 +146,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
 
   function runsAnything(): boolean {
     if (config().services.some(({ id }) => deps.local.localState(id) !== 'stopped')) return true;
-    // A file system that several nodes write is left mounted by whoever says by mistake that its service has stopped.
+    // A shared file system stays mounted if an agent wrongly reports that its service has stopped.
     return deps.lockspaces().mayHaveAny();
   }
 
@@ -161,11 +161,11 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     return judgeQuorum(votesOf(config()), [deps.self.id, ...heard]).quorate;
   }
 
-  /** Has the coordinator form its view again when that may do more, or less, than it was formed for. */
+  /** Makes the coordinator form a new view if the current one has gained or lost quorum since it was formed. */
   function changed(): void {
     const { agreement } = membership();
     if (agreement.isCoordinator && formed.quorate !== (watch.now().quorate || watch.promised())) {
-      log.info({ reason: watch.now().reason }, 'the quorum of the view has changed: forming it again');
+      log.info({ reason: watch.now().reason }, 'quorum has changed; forming a new view');
       agreement.abandonView();
     }
     noQuorum.check();
@@ -199,7 +199,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     viewChanged() {
       noQuorum.check();
       recheck();
-      // The witness's vote may have come, or gone, while the view was being formed.
+      // The witness's vote may have been granted or withdrawn while the view was being formed.
       if (membership().agreement.isCoordinator) recheck = clock.after(1, changed);
     },
     forbidsStart,
@@ -207,7 +207,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       if (!guardsDisks()) return undefined;
       if (hasLeft) return 'this node has left the cluster';
       if (membership().state !== 'joining') return forbidsStart();
-      return 'a node that counts as off by its watchdog brings it up when it has joined the cluster';
+      return 'a node that is fenced by its watchdog brings it up only after joining the cluster';
     },
     async letGo() {
       if (!guardsDisks()) return true;

@@ -1,7 +1,7 @@
 /**
- * Carries out `no_quorum_policy` when this node has been without quorum for no_quorum_grace: stops its services, leaves
- * them running, or leaves them to the watchdog that resets the node. It touches nothing else. Nothing is recorded until the next view, and only this node's own report then tells that they
- * are stopped.
+ * Applies `no_quorum_policy` once this node has been without quorum for `no_quorum_grace`. The policy stops the local
+ * services, keeps them running, or lets the watchdog reset the node, and affects nothing else. Nothing is recorded
+ * until the next view, in which this node's own report shows that the services have stopped.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -15,56 +15,56 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
 
 export interface NoQuorumDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
-  /** Verdict on the active view; not quorate without one. */
+  /** The verdict on the active view. Not quorate if there is no view. */
   readonly verdict: () => QuorumVerdict;
   readonly hasView: () => boolean;
-  /** Whether there is no view, but enough nodes are heard for one: they have not agreed yet. */
+  /** Whether enough nodes are reachable to form a view, but they have not agreed on one yet. */
   readonly agreeing?: () => boolean;
-  /** Whether this node has left: its services are left alone. */
+  /** Whether this node has left the cluster, in which case its services are not touched. */
   readonly exempt: () => boolean;
   /** Whether the watchdog resets this node unless it is fed. */
   readonly armed?: () => boolean;
-  /** Whether an operator has the service left alone: then it is, whatever the policy. */
+  /** Whether the service is unmanaged, in which case no policy applies to it. */
   readonly frozen: (service: string) => boolean;
   readonly local: Pick<LocalServices, 'stop' | 'localState'>;
 }
 
 export interface NoQuorum {
-  /** Call it when a view became active or ended, or its quorum changed. */
+  /** Must be called when a view becomes active, ends, or gains or loses quorum. */
   check(): void;
-  /** Why nothing is started here now, not even again in place; undefined when it may be. */
+  /** Why local starts, including restarts in place, are forbidden. Undefined if they are allowed. */
   forbidsStart(): string | undefined;
-  /** Whether services here must go, and still run: their stop failed, or the watchdog is to end them. */
+  /** Whether local services must stop but still run, because their stop failed or they are left to the watchdog. */
   mustEnd(): boolean;
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
   stop(): void;
 }
 
-/** Pause before services that still run are stopped again. */
-const AGAIN_MS: Millis = 5_000;
+/** The delay before another attempt to stop the services that are still running. */
+const RETRY_MS: Millis = 5_000;
 
 export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   const { clock, log, emit } = deps;
   const failures = new Map<string, string>();
-  /** Since when there is no quorum, monotonic ms; undefined while there is. */
+  /** When quorum was lost, monotonic ms. Undefined while there is quorum. */
   let since: Millis | undefined;
-  /** Since when the nodes are agreeing on a view, monotonic ms. */
+  /** When the nodes began to agree on a view, monotonic ms. */
   let agreeingSince: Millis | undefined;
   let deadline: Millis = 0;
   let wasQuorate = false;
-  let told = false;
+  let reported = false;
   let applied = false;
   let timer: Cancel = () => {};
   let ended = false;
 
-  /** Policy that applies: `self-fence` needs an armed watchdog, else services are stopped. */
+  /** The effective policy. `self-fence` requires an armed watchdog, and otherwise falls back to `stop`. */
   function policy(): 'stop' | 'freeze' | 'self-fence' {
     const { noQuorumPolicy } = deps.config().quorum;
     return noQuorumPolicy === 'self-fence' && deps.armed?.() !== true ? 'stop' : noQuorumPolicy;
   }
 
-  function concerned(): readonly string[] {
+  function affected(): readonly string[] {
     // Services that start first stop last.
     const services = stopWaves(deps.config().services).flat();
     return services
@@ -83,32 +83,32 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     wasQuorate = true;
     applied = false;
     failures.clear();
-    if (told) emit({ name: 'quorum.regained', message: `quorum is back: ${deps.verdict().reason}` });
-    told = false;
+    if (reported) emit({ name: 'quorum.regained', message: `quorum regained: ${deps.verdict().reason}` });
+    reported = false;
   }
 
   function lost(): void {
     const { quorum, heartbeat } = deps.config();
     since = clock.now();
-    // The grace is never 0: it is also the pause until the next look. A daemon that has just started gets initdead on
-    // top.
+    // The grace period is also the delay until the next check, so it is never 0. A daemon that has just started also
+    // gets initdead.
     const grace = Math.max(quorum.noQuorumGrace, heartbeat.keepalive);
     deadline = since + grace + (wasQuorate ? 0 : heartbeat.initdead);
     timer();
     timer = clock.after(deadline - since, apply);
   }
 
-  /** Reports the loss of quorum once, and not for the moments between two views. */
-  function tellOnce(): void {
-    if (told || !wasQuorate) return;
-    told = true;
+  /** Reports the loss of quorum once. The brief gap between two views is not reported. */
+  function reportOnce(): void {
+    if (reported || !wasQuorate) return;
+    reported = true;
     const left = Math.max(0, Math.round((deadline - clock.now()) / 100) / 10);
     const then = {
-      stop: `the services here are stopped in ${left} s`,
-      freeze: 'no other service is started here',
-      'self-fence': `the watchdog is not fed any more in ${left} s, and resets this node`,
+      stop: `the services on this node will be stopped in ${left} s`,
+      freeze: 'no further services will be started on this node',
+      'self-fence': `this node will stop feeding its watchdog in ${left} s and be reset`,
     }[policy()];
-    const message = `no quorum: ${deps.verdict().reason}; unless it returns, ${then}`;
+    const message = `no quorum: ${deps.verdict().reason}; unless quorum returns, ${then}`;
     emit({
       name: 'quorum.lost',
       message,
@@ -119,17 +119,17 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   function apply(): void {
     if (ended || since === undefined) return;
     if (deps.exempt()) {
-      timer = clock.after(AGAIN_MS, apply);
+      timer = clock.after(RETRY_MS, apply);
       return;
     }
-    // A member that dies or hangs in the middle of a view change holds it up for longer than deadtime. A node that is
-    // not cut off keeps its services meanwhile; the grace begins with the loss of the others.
+    // A member that dies or hangs during a view change delays it for longer than the deadtime. A node that is not cut
+    // off keeps its services during that time, and the grace period starts only when it loses its peers.
     if (!applied && deps.agreeing?.() === true) {
       lost();
       return;
     }
-    tellOnce();
-    const services = concerned();
+    reportOnce();
+    const services = affected();
     const first = !applied;
     applied = true;
     if (policy() === 'freeze') {
@@ -137,18 +137,18 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
       return;
     }
     if (policy() === 'self-fence') {
-      timer = clock.after(AGAIN_MS, apply);
+      timer = clock.after(RETRY_MS, apply);
       return;
     }
     if (first && services.length > 0) {
-      const message = `no quorum for too long: stopping ${services.join(', ')} here (no_quorum_policy)`;
+      const message = `no quorum after the grace period: stopping ${services.join(', ')} on this node (no_quorum_policy)`;
       emit({ name: 'quorum.stopping', message, data: { services } });
     }
     void stopAll(services);
   }
 
   function kept(services: readonly string[]): EventFields {
-    const message = `no quorum for too long: ${services.join(', ')} stay as they are here (no_quorum_policy)`;
+    const message = `no quorum after the grace period: keeping ${services.join(', ')} unchanged on this node (no_quorum_policy)`;
     return { name: 'quorum.frozen', message, data: { services } };
   }
 
@@ -156,7 +156,7 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     const stopped: string[] = [];
     for (const wave of stopWaves(deps.config().services)) {
       if (holdsOff()) break;
-      // A service that could not be stopped may still use what it depends on: that has to wait for it.
+      // A service that failed to stop may still be using its dependencies, so they must keep running.
       const due = wave.filter(({ id }) => services.includes(id) && !isInUse(id));
       await Promise.all(
         due.map(async ({ id }) => {
@@ -168,21 +168,21 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
         }),
       );
       if (ended) return;
-      // With quorum the coordinator decides; services that it starts here may need those that still run.
+      // With quorum the coordinator decides again, and the services it starts here may need those still running.
       if (since === undefined) break;
     }
     if (stopped.length > 0) {
-      const message = `stopped for want of quorum: ${stopped.join(', ')}`;
+      const message = `stopped because quorum was lost: ${stopped.join(', ')}`;
       emit({ name: 'quorum.stopped', message, data: { services: stopped } });
     }
     if (since === undefined) return;
     timer();
-    timer = clock.after(AGAIN_MS, apply);
+    timer = clock.after(RETRY_MS, apply);
   }
 
   /**
-   * Whether to stop nothing more for now: the view that is being agreed on may build on the services that this node has
-   * reported as running. Not for ever, as there is no quorum.
+   * Whether to suspend further stops, because the view being formed may rely on the services that this node reported
+   * as running. The suspension is limited, since there is still no quorum.
    */
   function holdsOff(): boolean {
     if (deps.agreeing?.() !== true) {
@@ -201,8 +201,8 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   function failed(id: string, reason: string): void {
     if (failures.get(id) === reason) return;
     failures.set(id, reason);
-    log.error({ service: id, reason }, 'a service could not be stopped, and this node has no quorum');
-    const message = `${id} could not be stopped here, and may go on running without quorum: ${reason}`;
+    log.error({ service: id, reason }, 'failed to stop a service on a node without quorum');
+    const message = `failed to stop ${id} on this node, so it may keep running without quorum: ${reason}`;
     emit({ name: 'quorum.stop-failed', service: id, message });
   }
 
@@ -214,7 +214,7 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
         return;
       }
       if (since === undefined) lost();
-      if (deps.hasView()) tellOnce();
+      if (deps.hasView()) reportOnce();
     },
     forbidsStart() {
       return applied && since !== undefined && policy() !== 'freeze'
@@ -223,25 +223,25 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     },
     mustEnd() {
       if (since === undefined || !applied || deps.exempt()) return false;
-      return failures.size > 0 || (policy() === 'self-fence' && concerned().length > 0);
+      return failures.size > 0 || (policy() === 'self-fence' && affected().length > 0);
     },
     waits() {
       if (since === undefined || deps.exempt() || (!wasQuorate && !applied)) return [];
       if (!applied && deps.agreeing?.() === true) return [];
       const { reason } = deps.verdict();
-      const running = concerned().length > 0;
-      const words = {
+      const running = affected().length > 0;
+      const effects = {
         stop: applied
           ? running
-            ? 'the services here are being stopped'
-            : 'the services here were stopped'
-          : 'the services here will be stopped',
-        freeze: 'the services here stay as they are, no other is started',
-        'self-fence': 'the watchdog resets this node if it owns services',
+            ? 'the services on this node are being stopped'
+            : 'the services on this node have been stopped'
+          : 'the services on this node will be stopped',
+        freeze: 'the services on this node keep running, but no others are started',
+        'self-fence': 'the watchdog will reset this node if it owns services',
       };
       const until = applied || policy() === 'freeze' ? null : wallOf(deadline);
       return [
-        condition('quorum.lost', { cause: reason, effect: words[policy()], since: wallOf(since), until }),
+        condition('quorum.lost', { cause: reason, effect: effects[policy()], since: wallOf(since), until }),
       ];
     },
     warnings: () =>

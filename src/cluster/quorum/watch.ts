@@ -1,6 +1,6 @@
 /**
- * Judges whether the views of this node may fence and start services. Counts the votes of the members and the
- * witness's, asks for that one in time, and tells when the verdict on the active view may have changed.
+ * Decides whether this node's views may fence and start services. Counts the votes of the members and the witness,
+ * requests the witness's vote in advance, and reports when the verdict on the active view may have changed.
  */
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
@@ -30,14 +30,14 @@ export interface QuorumWatch {
   judge(epoch: Epoch, members: readonly NodeId[]): QuorumVerdict;
   /** The verdict on the active view. */
   now(): QuorumVerdict;
-  /** Gets the witness's vote for a proposal if it matters, and waits for it if it decides; two keepalives at most. */
+  /** Requests the witness's vote if it is useful. If it is decisive, waits for it for up to two keepalives. */
   proposing(epoch: Epoch, members: readonly NodeId[]): Promise<void>;
   /** Whether the witness has promised its vote to the view that this node is about to propose. */
   promised(): boolean;
   /** Whether this node itself has the witness's vote, for its active view. */
   holdsVote(): boolean;
   useKeys(keys: ClusterKeys): void;
-  /** Status of the witness; undefined without one in cluster.xml. */
+  /** The status of the witness. Undefined if cluster.xml has none. */
   status(): WitnessStatus | undefined;
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
@@ -78,8 +78,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   /**
-   * Whether the view was formed with quorum: only without it, missing nodes stay members in the ledger. A member that
-   * can't ask the witness relies on that, as its coordinator forms a new view when the vote is gone.
+   * Whether the view was formed with quorum. Missing nodes stay members in the ledger only if it was not. A member
+   * that cannot reach the witness relies on this, because its coordinator forms a new view when it loses the vote.
    */
   function wasQuorate(members: readonly NodeId[]): boolean {
     const { ledger } = deps.membership().agreement;
@@ -98,9 +98,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     return { number: highestEpoch + 1, proposer: self.id, incarnation: self.incarnation };
   }
 
-  /** Drops a wish for a vote that would not make a quorum: it is left to the others. */
-  function useful(wish: Wish): Wish | undefined {
-    return count(wish.members, true).quorate ? wish : undefined;
+  /** Drops a request for a vote that would not produce quorum, which leaves the vote to the other nodes. */
+  function useful(request: Wish): Wish | undefined {
+    return count(request.members, true).quorate ? request : undefined;
   }
 
   function wanted(): Wish | undefined {
@@ -108,9 +108,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     const view = agreement.activeView;
     if (view !== undefined) {
       const members = idsOf(view.members);
-      // The vote may have gone to a later epoch meanwhile: then it is asked for the view that would be formed with it.
-      const ordered = agreement.isCoordinator && !judge(view.epoch, members).quorate;
-      return useful({ epoch: ordered ? next() : view.epoch, members });
+      // The vote may have gone to a later epoch. In that case it is requested for the next view.
+      const needsNewView = agreement.isCoordinator && !judge(view.epoch, members).quorate;
+      return useful({ epoch: needsNewView ? next() : view.epoch, members });
     }
     const { decision } = waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return undefined;
@@ -130,7 +130,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       silent = isSilent;
       const message = silent
         ? condition('witness.unreachable', { address: place }).text
-        : `the witness (${place}) answers again`;
+        : `the witness (${place}) is responding again`;
       deps.emit({ name: silent ? 'witness.silent' : 'witness.back', message });
     }
     deps.membership().consider();
@@ -167,17 +167,17 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
         holders: holders.map(deps.nodeName),
         ours: grant !== undefined,
         since: grant?.since ?? null,
-        why: reachable ? why : 'it does not answer',
+        why: reachable ? why : 'it does not respond',
       };
     },
     waits() {
       if (client === undefined || now().quorate) return [];
-      const wish = wanted();
-      if (wish === undefined) return [];
+      const request = wanted();
+      if (request === undefined) return [];
       const { reachable, holders, why } = client.state;
-      const has = holders.length === 0 ? '' : ` (it is with ${holders.map(deps.nodeName).join(', ')})`;
+      const has = holders.length === 0 ? '' : ` (held by ${holders.map(deps.nodeName).join(', ')})`;
       const since = ports.clock.wall() - (ports.clock.now() - startedAt);
-      const cause = reachable ? `${why || 'asked for'}${has}` : 'it does not answer';
+      const cause = reachable ? `${why || 'requested'}${has}` : 'it does not respond';
       return [
         condition('witness.vote-pending', {
           address: place,

@@ -1,16 +1,16 @@
 /**
- * This node's watchdog: opened when the daemon starts, fed from its main loop while the node is well
- * (watchdog-policy.ts), left running between two daemons, and stopped only by a node that has given everything away.
+ * Manages this node's watchdog. It is opened when the daemon starts and fed from the main loop while the node is healthy
+ * (watchdog-policy.ts). It keeps running across daemon restarts, and stops only when the node has released everything.
  *
- * | state    | means                                             | leaves it by                                |
- * | -------- | ------------------------------------------------- | ------------------------------------------- |
- * | shut     | the device can't be opened, or must not be yet    | opened -> fed                               |
- * | fed      | the watchdog is fed                               | not well -> starving; feeding fails -> shut |
- * | starving | not fed: it resets the node at the time in status | well again -> fed; feeding fails -> shut    |
- * | released | the daemon ends, or the node has left             |                                             |
+ * | state    | meaning                                            | transitions                                  |
+ * | -------- | -------------------------------------------------- | -------------------------------------------- |
+ * | shut     | the device cannot be opened, or must not be yet    | opened -> fed                                |
+ * | fed      | the watchdog is being fed                          | unhealthy -> starving; feeding fails -> shut |
+ * | starving | not fed; the node is reset at the time in status   | healthy again -> fed; feeding fails -> shut  |
+ * | released | the daemon is exiting, or the node has left        |                                              |
  *
- * A daemon that is killed and started again and again must not keep its node alive by opening alone: without a majority
- * the watchdog is opened once, which the last daemon's note tells (watchdog-note.ts).
+ * Opening the device feeds it, so a daemon in a restart loop could keep its node alive. Without a majority the watchdog
+ * is therefore opened only once, which is recorded in a note for the next daemon (watchdog-note.ts).
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
@@ -44,15 +44,15 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
   readonly boot: string;
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
-  /** When this node sent the last heartbeat that a majority has echoed, see watchdog-policy.ts. */
+  /** When this node sent the last heartbeat that a majority has echoed. See watchdog-policy.ts. */
   readonly supportedAt: () => Millis | undefined;
   /** See FeedingInput. */
   readonly owns: () => boolean;
   /** Whether no view has been active since this daemon started. */
   readonly joining: () => boolean;
-  /** Whether services here have to stop for want of quorum, and have not. */
+  /** Whether local services must stop because quorum is lost, but are still running. */
   readonly mustStop: () => boolean;
-  /** Called each time that the watchdog may not be fed: what can be given up now spares the reset. */
+  /** Called whenever feeding is not allowed. Releasing resources at that point can avoid the reset. */
   readonly refused: () => void;
   readonly ledger: () => Ledger;
   readonly epoch: () => Epoch | undefined;
@@ -60,9 +60,9 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
 }
 
 export interface WatchdogController {
-  /** Takes over the last daemon's watchdog, or opens it. Never rejects: one that can't be opened is tried again. */
+  /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
   begin(): Promise<void>;
-  /** Call it when the ledger or the view has changed: the terms of this watchdog may be missing there. */
+  /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
   follow(): void;
   /** Whether the watchdog resets this node unless it is fed. */
   armed(): boolean;
@@ -70,30 +70,30 @@ export interface WatchdogController {
   guardsDisks(): boolean;
   feedsBmc(): boolean;
   /**
-   * Feeds now, if this node may. Returns until when (monotonic) its BMC last showed it as one that stands still, by the
-   * rule of fencing/bmc-watchdog.ts; -Infinity when it never did.
+   * Feeds the watchdog now, if allowed. Returns the last time (monotonic) at which the BMC showed this node as stalled,
+   * by the rule in fencing/bmc-watchdog.ts, or -Infinity if it never did.
    */
   feedBeforeShot(): Millis;
-  /** Why nothing is started here now: the others may count this node as reset soon. */
+  /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
   forbidsStart(): string | undefined;
-  /** Stops the watchdog, as this node has given everything away and has left. */
+  /** Stops the watchdog after this node has released everything and left the cluster. */
   left(): Promise<void>;
   status(): WatchdogStatus | undefined;
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
-  /** Ends the feeding with the daemon: the watchdog goes on, and waits for the next one. */
+  /** Stops feeding when the daemon exits. The watchdog keeps running until the next daemon takes it over. */
   stop(): void;
 }
 
-/** Pause before a device that can't be opened is tried again: a driver may be loaded, or a program let go of it. */
-const OPEN_AGAIN_MS: Millis = 15_000;
-/** Feedings within one timeout, at least. */
+/** The delay before retrying a failed open. By then a driver may be loaded, or another program may have closed it. */
+const REOPEN_MS: Millis = 15_000;
+/** The minimum number of feedings per timeout. */
 const FEEDINGS = 5;
 
-type Care = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'>;
-type Rules = Omit<Care, 'device' | 'timeout'>;
+type Settings = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'>;
+type Rules = Omit<Settings, 'device' | 'timeout'>;
 
-/** Within one boot no term gets longer or laxer: others may have been told the stricter ones. */
+/** The terms are never relaxed within one boot, because other nodes may be relying on the stricter ones. */
 function stricter(wanted: Rules, before: Rules | undefined): Rules {
   return {
     patience: Math.min(wanted.patience, before?.patience ?? Infinity),
@@ -105,54 +105,54 @@ function stricter(wanted: Rules, before: Rules | undefined): Rules {
 export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
   const { clock, log, emit, notes, boot } = deps;
   let state: 'off' | 'shut' | 'fed' | 'starving' | 'released' = 'off';
-  let care: Care | undefined;
+  let settings: Settings | undefined;
   let watchdog: Watchdog | undefined;
-  /** Last note of this daemon, or of the one before. */
+  /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
   let fedAt: Millis = 0;
-  /** Whether the watchdog, when it was last open, was that of the BMC. */
+  /** Whether the last watchdog that was open belongs to the BMC. */
   let isBmc = false;
-  /** End of the last long time between two feedings. */
+  /** The end of the last long gap between two feedings. */
   let unfedUntil: Millis = -Infinity;
-  /** Why the watchdog is shut, or starves. */
+  /** Why the watchdog is shut or starving. */
   let why = '';
   let openAt: Millis = 0;
   let opening = false;
-  let inHand: Promise<void> = Promise.resolve();
+  let pendingOpen: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
 
   function follow(): void {
-    if (care === undefined) return;
-    care = { ...care, ...stricter(configuredTerms(deps.config(), deps.self), care) };
+    if (settings === undefined) return;
+    settings = { ...settings, ...stricter(configuredTerms(deps.config(), deps.self), settings) };
     publisher.follow();
   }
 
   function owns(): boolean {
-    // In a boot without a daemon before this one, no service can run before this one has joined.
+    // The first daemon of a boot cannot be running any service before it has joined.
     return isTakenOver || !deps.joining() ? deps.owns() : false;
   }
 
-  async function open(current: Care): Promise<void> {
+  async function open(current: Settings): Promise<void> {
     opening = true;
     const isRunning = note !== undefined;
-    openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : OPEN_AGAIN_MS);
+    openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : REOPEN_MS);
     const next = { boot, ...current, heard: false };
     const noted = await notes.write(next);
     try {
-      if (!noted) throw new Error('the run folder can not be written');
+      if (!noted) throw new Error('cannot write to the run directory');
       const opened = await deps.watchdogs.open(current.device, current.timeout, isRunning);
       if (state === 'released') return opened.close(false);
       note = next;
       watchdog = opened;
-      care = { ...current, timeout: opened.timeout };
+      settings = { ...current, timeout: opened.timeout };
       fedAt = clock.now();
       isBmc = opened.isBmc;
-      // Nobody has fed it since the last daemon, or since it failed.
+      // The watchdog has not been fed since the previous daemon exited, or since feeding failed.
       if (isBmc && isRunning) unfedUntil = fedAt;
       state = 'fed';
       why = '';
-      const message = `the watchdog ${current.device} (${opened.identity}) is armed: it resets this node when it is not fed for ${seconds(opened.timeout)}${latestReset(opened) > opened.timeout ? ', on some boards for twice as long' : ''}`;
+      const message = `watchdog ${current.device} (${opened.identity}) is armed and will reset this node if it is not fed for ${seconds(opened.timeout)}${latestReset(opened) > opened.timeout ? ' (twice as long on some boards)' : ''}`;
       emit({ name: 'watchdog.armed', message, data: { timeout: opened.timeout, identity: opened.identity } });
       if (opened.timeout !== current.timeout) await notes.write({ ...next, timeout: opened.timeout });
     } catch (error) {
@@ -165,19 +165,19 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     publisher.follow();
   }
 
-  function failed(words: string): void {
+  function failed(text: string): void {
     watchdog = undefined;
     state = 'shut';
-    if (words !== why) emit({ name: 'watchdog.failed', message: words });
-    why = words;
+    if (text !== why) emit({ name: 'watchdog.failed', message: text });
+    why = text;
   }
 
   function tick(): void {
-    if (state === 'released' || care === undefined) return;
-    timer = clock.after(pace(care), tick);
+    if (state === 'released' || settings === undefined) return;
+    timer = clock.after(pace(settings), tick);
     const now = clock.now();
     const supportedAt = deps.supportedAt();
-    const { patience, strict } = care;
+    const { patience, strict } = settings;
     const verdict = judgeFeeding({
       now,
       patience,
@@ -189,17 +189,17 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (!verdict.feed) deps.refused();
     if (watchdog === undefined) {
       if (!verdict.feed) why = verdict.why;
-      else if (!opening && now >= openAt) inHand = open(care);
+      else if (!opening && now >= openAt) pendingOpen = open(settings);
     } else if (verdict.feed) feed(watchdog);
     else starve(verdict.why);
     if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
   }
 
-  /** Notes a long time since the last feeding, or one that may get long. After its timeout the timer has run out, and shows nothing. */
+  /** Records a gap in feeding that is long or may become long. An expired timer shows nothing, so the gap ends there. */
   function noteUnfed(): void {
     const now = clock.now();
     if (isBmc && (state !== 'fed' || now - fedAt >= unfedLimit(deps.config().heartbeat)))
-      unfedUntil = Math.min(now, fedAt + (care?.timeout ?? 0));
+      unfedUntil = Math.min(now, fedAt + (settings?.timeout ?? 0));
   }
 
   function feed(open: Watchdog): void {
@@ -207,7 +207,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     try {
       open.feed();
     } catch (error) {
-      // Its timer goes on, and a BMC may take the next feeding: the device has to be free to be opened again in time.
+      // The timer keeps running and a BMC may accept the next feeding, so the device is closed to be reopened in time.
       open.close(false);
       openAt = Math.min(openAt, began + open.timeout / FEEDINGS);
       failed(errorMessage(error));
@@ -215,34 +215,34 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       return;
     }
     if (state === 'starving')
-      emit({ name: 'watchdog.fed', message: 'the watchdog is fed again: this node is not reset' });
+      emit({ name: 'watchdog.fed', message: 'feeding the watchdog again; this node will not be reset' });
     noteUnfed();
     state = 'fed';
     fedAt = began;
     why = '';
   }
 
-  function starve(words: string): void {
-    const left = care === undefined ? 0 : fedAt + care.timeout - clock.now();
-    why = words;
+  function starve(text: string): void {
+    const left = settings === undefined ? 0 : fedAt + settings.timeout - clock.now();
+    why = text;
     if (state === 'starving') return;
     state = 'starving';
-    log.error({ why: words }, 'the watchdog is not fed any more');
-    const message = `the watchdog resets this node in ${seconds(left)}: ${words}`;
+    log.error({ why: text }, 'stopped feeding the watchdog');
+    const message = `the watchdog will reset this node in ${seconds(left)}: ${text}`;
     emit({ name: 'watchdog.starving', message, data: { until: clock.wall() + left } });
   }
 
   function noteHeard(): void {
-    if (note === undefined || note.heard || care === undefined) return;
-    note = { boot, ...care, heard: true };
+    if (note === undefined || note.heard || settings === undefined) return;
+    note = { boot, ...settings, heard: true };
     void notes.write(note);
   }
 
-  /** Terms to publish, so that a majority knows by when this node has been reset, whoever coordinates it then. */
+  /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
   function terms(): WatchdogTerms | undefined {
-    if (care === undefined || state === 'released') return undefined;
-    const { patience, strict, guardsDisks } = care;
-    const timeout = latestReset(watchdog ?? { identity: '', timeout: care.timeout });
+    if (settings === undefined || state === 'released') return undefined;
+    const { patience, strict, guardsDisks } = settings;
+    const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
     return {
       boot,
       armed: watchdog !== undefined,
@@ -262,7 +262,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
   });
 
-  function pace({ timeout }: Care): Millis {
+  function pace({ timeout }: Settings): Millis {
     return Math.min(deps.config().heartbeat.keepalive, timeout / FEEDINGS);
   }
 
@@ -272,21 +272,21 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
       if (note === undefined && configured === undefined) return;
-      // A watchdog that a daemon before has armed goes on, whatever the file says now: else it resets this node.
-      care = {
+      // A watchdog armed by an earlier daemon must be fed regardless of the current configuration, or it resets the node.
+      settings = {
         device: note?.device ?? configured?.device ?? '',
         timeout: note?.timeout ?? configured?.timeout ?? 0,
         ...stricter(configuredTerms(deps.config(), deps.self), note),
       };
       state = 'shut';
-      why = 'it was opened without a majority already, and waits for one';
-      if (note === undefined || note.heard || !care.strict) inHand = open(care);
-      await inHand;
+      why = 'it has already been opened once without a majority, and cannot be reopened until there is one';
+      if (note === undefined || note.heard || !settings.strict) pendingOpen = open(settings);
+      await pendingOpen;
       tick();
     },
     follow,
     armed: () => watchdog !== undefined,
-    guardsDisks: () => (care ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
+    guardsDisks: () => (settings ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
     feedsBmc: () => isBmc && state === 'fed',
     feedBeforeShot() {
       if (!isBmc) return -Infinity;
@@ -296,55 +296,56 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       return unfedUntil;
     },
     forbidsStart() {
-      if (care?.strict !== true || isFresh(clock.now(), care.patience, deps.supportedAt())) return undefined;
-      return 'no majority of the nodes has heard this one lately, and its watchdog may reset it';
+      if (settings?.strict !== true || isFresh(clock.now(), settings.patience, deps.supportedAt()))
+        return undefined;
+      return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
     },
     async left() {
       timer();
-      // A watchdog that is just being opened would be fed by nobody.
-      await inHand;
+      // A watchdog that is still being opened would otherwise be left armed and unfed.
+      await pendingOpen;
       publisher.stop();
       if (watchdog === undefined) return;
-      if (deps.owns()) return starve('this node has left, and something is still up here');
+      if (deps.owns()) return starve('this node has left the cluster, but resources are still active on it');
       const { nowayout } = watchdog;
       state = 'released';
       await notes.forget();
       watchdog.close(true);
-      const words = nowayout
-        ? 'the watchdog can not be stopped (nowayout): it resets this host unless picketd is started again'
-        : 'the watchdog is stopped: this node runs nothing';
-      emit({ name: 'watchdog.stopped', message: words });
+      const text = nowayout
+        ? 'the watchdog cannot be stopped (nowayout) and will reset this host unless picketd is started again'
+        : 'watchdog stopped: nothing is running on this node';
+      emit({ name: 'watchdog.stopped', message: text });
     },
     status() {
-      if (care === undefined) return undefined;
+      if (settings === undefined) return undefined;
       const isArmed = watchdog !== undefined;
       const timeout = watchdog === undefined ? null : latestReset(watchdog);
       return { armed: isArmed, timeout, fed: isArmed ? clock.wall() - (clock.now() - fedAt) : null, why };
     },
     waits() {
-      if (state !== 'starving' || care === undefined) return [];
+      if (state !== 'starving' || settings === undefined) return [];
       const since = clock.wall() - (clock.now() - fedAt);
-      return [condition('watchdog.expiring', { cause: why, since, until: since + care.timeout })];
+      return [condition('watchdog.expiring', { cause: why, since, until: since + settings.timeout })];
     },
     warnings() {
       const wanted = deps.config().watchdog;
-      const told: Condition[] = [];
-      if (state === 'shut') told.push(condition('watchdog.not-armed', { cause: why }));
-      if (watchdog?.isFile === true) told.push(condition('watchdog.plain-file', {}));
-      if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== care?.timeout)
-        told.push(
+      const found: Condition[] = [];
+      if (state === 'shut') found.push(condition('watchdog.not-armed', { cause: why }));
+      if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
+      if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
+        found.push(
           condition('watchdog.timeout-differs', {
-            active: seconds(care?.timeout ?? 0),
+            active: seconds(settings?.timeout ?? 0),
             configured: seconds(wanted.timeout),
           }),
         );
-      return told;
+      return found;
     },
     stop() {
       timer();
       publisher.stop();
       if (state === 'released') return;
-      // A last feeding, if still allowed, gives the next daemon the whole timeout.
+      // A final feeding, if still allowed, gives the next daemon the full timeout.
       if (state === 'fed') tick();
       timer();
       state = 'released';
@@ -358,17 +359,17 @@ function seconds(ms: Millis): string {
 }
 
 function whyNotOpen(device: string, error: unknown): string {
-  const words = errorMessage(error);
-  const wayOut = error instanceof HostError ? (WAYS_OUT[error.code] ?? '') : '';
-  return `the watchdog ${device} can't be armed: ${words}${wayOut}`;
+  const text = errorMessage(error);
+  const remedy = error instanceof HostError ? (REMEDIES[error.code] ?? '') : '';
+  return `cannot arm watchdog ${device}: ${text}${remedy}`;
 }
 
-const WAYS_OUT: Readonly<Record<string, string>> = {
+const REMEDIES: Readonly<Record<string, string>> = {
   EBUSY:
-    '; another program holds it, most likely systemd: set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or end watchdog, sbd, wd_keepalive)',
+    '; another program has it open, most likely systemd. Set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or stop watchdog, sbd or wd_keepalive)',
   ENOENT:
-    '; load the driver of its hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for that of a BMC, or softdog',
-  ENODEV: '; its driver finds no hardware',
+    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for a BMC, or softdog',
+  ENODEV: '; the driver found no hardware',
   EACCES: '; picketd must run as root',
-  ENOTTY: '; name the device of a watchdog driver',
+  ENOTTY: '; specify a watchdog device',
 };

@@ -1,4 +1,4 @@
-/** Note for the next daemon of the same boot about the watchdog that goes on between them. */
+/** A note for the next daemon of the same boot, about the watchdog that keeps running across the restart. */
 
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
 import type { WatchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -7,7 +7,7 @@ import type { Files, Log } from '#src/host/ports.ts';
 export interface WatchdogNote
   extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
   readonly device: string;
-  /** Whether a majority has heard the node since the last opening: then one more is allowed without a majority. */
+  /** Whether a majority has echoed this node since the last open. If so, one more open is allowed without a majority. */
   readonly heard: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Decides whether a node may feed its watchdog now. Pure.
+ * Decides whether a node may feed its watchdog.
  *
- * The others rely on this rule when they count a node as off by its watchdog (`<method name="self">`): a node that owns
- * anything feeds only while a majority has echoed a heartbeat that it sent less than `patience` ago. Two majorities
- * have a node in common, so one that has not echoed it for so long has seen the last of its feeding.
+ * Other nodes rely on this rule when they treat a node as reset (`<method name="self">`). A node that owns anything
+ * feeds only while a majority has echoed a heartbeat that is less than `patience` old. Any two majorities overlap, so
+ * a majority that has not echoed the node for that long can be sure that it has stopped feeding.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
@@ -14,13 +14,13 @@ export interface FeedingInput {
   readonly now: Millis;
   /** deadtime + no_quorum_grace. */
   readonly patience: Millis;
-  /** Whether a service may run here, a file system is mounted that others write, or a disk is up that must not outlast a fence. */
+  /** Whether a service may be running, a shared file system is mounted, or a disk that must not outlast a fence is up. */
   readonly owns: boolean;
-  /** Whether a majority is needed to feed. Not so where nobody counts on the watchdog and the policy keeps services. */
+  /** Whether feeding requires a majority. False if no node relies on the watchdog and the policy keeps services. */
   readonly strict: boolean;
-  /** When this node sent the last heartbeat that a majority has echoed (monotonic); undefined when there is none. */
+  /** When this node sent the last heartbeat that a majority has echoed (monotonic), if any. */
   readonly supportedAt: Millis | undefined;
-  /** Whether services here have to stop for want of quorum. */
+  /** Whether local services must stop because quorum is lost. */
   readonly mustStop: boolean;
 }
 
@@ -29,16 +29,16 @@ export type Feeding = { readonly feed: true } | { readonly feed: false; readonly
 export function judgeFeeding(input: FeedingInput): Feeding {
   const { now, patience, owns, strict, supportedAt, mustStop } = input;
   if (!owns) return { feed: true };
-  if (mustStop) return { feed: false, why: 'there is no quorum, and what runs here has not stopped' };
+  if (mustStop) return { feed: false, why: 'quorum is lost, and the services on this node have not stopped' };
   if (!strict || isFresh(now, patience, supportedAt)) return { feed: true };
   const since = supportedAt === undefined ? 'yet' : `for ${Math.round((now - supportedAt) / 1_000)} s`;
   return {
     feed: false,
-    why: `no majority of the nodes has heard this one ${since}, and services or their disks may be up here`,
+    why: `a majority has not acknowledged this node ${since}, and services or their disks may be active on it`,
   };
 }
 
-/** Whether a majority has heard this node lately enough. */
+/** Whether a majority has echoed this node recently enough. */
 export function isFresh(now: Millis, patience: Millis, supportedAt: Millis | undefined): boolean {
   return supportedAt !== undefined && now - supportedAt < patience;
 }
@@ -47,17 +47,17 @@ export interface Support {
   readonly votes: Votes;
   readonly self: NodeId;
   readonly now: Millis;
-  /** ms since the last heartbeat of this node that the peer is known to have heard left; undefined: none. */
+  /** For each peer, the age of the latest heartbeat from this node that it is known to have received, if any. */
   readonly peers: readonly { readonly id: NodeId; readonly unheardFor: Millis | undefined }[];
   /** Whether this node has the witness's vote now. */
   readonly witnessed: boolean;
-  /** Whether the active view may act. */
+  /** Whether the active view has quorum. */
   readonly quorate: boolean;
 }
 
 /**
- * When this node sent the last heartbeat that a majority has echoed. Of two nodes without a witness there is no
- * majority without the other one: there, a view that may go on stands for it.
+ * Returns when this node sent the last heartbeat that a majority has echoed. In a two-node cluster without a witness, a
+ * single node is never a majority, so a quorate view is accepted instead.
  */
 export function supportOf({ votes, self, now, peers, witnessed, quorate }: Support): Millis | undefined {
   if (votes.twoNode) return quorate ? now : undefined;

@@ -1,4 +1,4 @@
-/** The way out of `failed` and `error`, which needs a person: the same text and commands everywhere. Pure. */
+/** The operator's remedy for a service in `failed` or `error`, so that all views show the same text and commands. */
 
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
@@ -10,13 +10,13 @@ import type { Copies } from './copies.ts';
 
 type Nodes = readonly { readonly id: number; readonly name: string }[];
 
-const REMOVE_CAUSE = 'first remove the cause of that';
+const REMOVE_CAUSE = 'first fix the cause';
 
 export function needsCleaning({ state }: Pick<ServiceEntry, 'state'>): boolean {
   return state === 'failed' || state === 'error';
 }
 
-/** Why the service is in its state, with the way out where it needs a person. `nodes`: all of cluster.xml. */
+/** The reason for the service's state, plus the remedy if it needs an operator. `nodes` are all configured nodes. */
 export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
   const why = legacy.withoutAdvice(entry.why);
   if (!needsCleaning(entry)) return advise`${why}`;
@@ -36,36 +36,36 @@ export function disableWhenClean(id: string, entry: ServiceEntry, nodes: Nodes):
   return disableCleaned(id, suspects(entry, nodes));
 }
 
-/** Objection to an operator's claim that the service runs nowhere, after a look at all members; undefined if none. */
+/** Refutes an operator's claim that the service is stopped everywhere, based on a probe of all members. */
 export function copiesFound(id: string, { running, unclear }: Copies, nodes: Nodes): Advice | undefined {
   const named = (ids: readonly number[]): readonly string[] =>
     nodes.filter((node) => ids.includes(node.id)).map(({ name }) => name);
   if (running.length > 0) {
     const there = named(running);
-    return advise`${id} still runs on ${there.join(' and ')}: ${cleanedOn(id, there.join(' and '), there)}`;
+    return advise`${id} is still running on ${there.join(' and ')}; ${cleanedOn(id, there.join(' and '), there)}`;
   }
   if (unclear.length === 0) return undefined;
-  const blind = named(unclear.map(({ node }) => node));
+  const unverified = named(unclear.map(({ node }) => node));
   const reasons = unclear.map(
-    ({ node, why }) => `${named([node]).join()} can't tell whether ${id} runs there (${why})`,
+    ({ node, why }) => `cannot determine whether ${id} is running on ${named([node]).join()} (${why})`,
   );
-  const again = disableCleaned(id, blind, '--although-unclear');
-  return advise`${reasons.join('; ')}; when you have made sure that nothing of it does: ${again}`;
+  const again = disableCleaned(id, unverified, '--although-unclear');
+  return advise`${reasons.join('; ')}; if you have verified that all of its resources are stopped, run: ${again}`;
 }
 
 function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice {
-  // The agents know best what belongs to it. No step: they may fail again, and a person has to see why.
+  // The agents stop the service most reliably. This is not a step, because it may fail again and need an operator.
   const stop = commandLine(picket('test', 'stop', id));
   return joined(
     [
-      advise`stop what is left of it on ${where} (there: ${stop}), then: ${disableCleaned(id, nodes)}`,
+      advise`stop its remaining resources on ${where} (run ${stop} there), then run: ${disableCleaned(id, nodes)}`,
       advise`${picket('enable', id)}`,
     ],
     '; ',
   );
 }
 
-/** A service in `error` may run anywhere, a failed one where its stop failed. */
+/** A service in `error` may be running anywhere. A failed service may be running where its stop failed. */
 function suspects(entry: ServiceEntry, nodes: Nodes): readonly string[] {
   const there = mayRunOn(entry);
   return nodes.filter(({ id }) => entry.state === 'error' || there.includes(id)).map(({ name }) => name);

@@ -1,10 +1,9 @@
 /**
- * The coordinator's work on services during one view: steps their state machines, has each step stored by all members,
- * gives the orders that follow from it (order-runner.ts), places services that are to run (placement.ts) and moves
- * those that have to (relocation.ts).
+ * Manages the services on the coordinator during one view. It steps their state machines, stores each step on all
+ * members, sends the resulting commands (order-runner.ts), and places (placement.ts) and moves (relocation.ts) services.
  *
- * An order leaves only when the entry behind it is in force, and its answer counts only while it is the last order for
- * that service. When the view ends, all this is dropped: the next coordinator goes on from the ledger and the reports.
+ * A command is sent only after all members have stored its entry, and its reply is accepted only while it is the latest
+ * command for that service. This state ends with the view. The next coordinator resumes from the ledger and the reports.
  *
  * Two DRBD Primaries are detected, not remembered. After a migration, the node without the guest still uses the disk and
  * may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a crash.
@@ -45,62 +44,62 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
   readonly ledger: Ledger;
   readonly submit: Submit;
   readonly perform: Perform;
-  /** Notes for status what keeps a migration from ending. */
+  /** Records for status why a migration has not finished. */
   readonly saidOnTheWay: (service: string, words: string) => void;
-  /** Why no service may start; undefined when one may. `inPlace`: on its last node, as a lock and lost nodes allow. */
+  /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** See MovingDeps. */
   readonly missed: () => string | undefined;
-  /** The whole cluster is in maintenance: services are left alone as if all were frozen. */
+  /** Whether the cluster is in maintenance, in which all services are treated as frozen. */
   readonly maintenance: () => boolean;
-  /** Why the service may not start before another one follows a new configuration; undefined when it may. */
+  /** Why the service cannot start until a new configuration has been applied to another service, if so. */
   readonly heldBack: (service: string) => string | undefined;
   /** Whether the service can migrate live. */
   readonly migratable: (service: ServiceConfig) => Migratable;
-  /** Whether the service can be moved without Picket, as a guest: then all members are searched before a start. */
+  /** Whether the service can be moved without Picket, as a guest can. If so, all members are probed before a start. */
   readonly canMoveExternally: (service: ServiceConfig) => boolean;
   readonly mustLend: (service: ServiceConfig) => boolean;
-  /** Doubts from the members' reports: each is settled before its service may start (S3). */
+  /** The doubts from the members' reports. Each must be resolved before its service may start (S3). */
   readonly doubts: readonly Doubt[];
   /** Since when each node has been a member, wall-clock ms. */
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
-  /** Since when the node passes all checks that the service needs, wall-clock ms. */
+  /** Since when the node has passed all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
-  /** Called when an entry came in force or a doubt was settled. */
+  /** Called when an entry has been stored on all members or a doubt has been resolved. */
   readonly changed: () => void;
 }
 
 export interface ServiceController
   extends Pick<Placement, 'ranks' | 'unplaced' | 'nextTry' | 'isPassing' | 'keptByStandby'>,
     Pick<Relocation, 'companions' | 'move' | 'moveRanks'> {
-  /** Takes up every service where the ledger has it, then places what waits. */
+  /** Resumes every service from its ledger entry, then places the waiting services. */
   begin(): void;
   entry(service: string): ServiceEntry | undefined;
-  /** Whether what was last applied to the service has been stored by all members; resolves when that is known. */
+  /** Resolves with whether all members have stored the last change to the service. */
   inForce(service: string): Promise<boolean>;
-  /** Whether something may run on the node: by a service's entry, an open doubt, or a service in `error`. */
+  /** Whether anything may be running on the node, based on the entries, open doubts, and services in `error`. */
   mayRunOn(node: NodeId): boolean;
   apply(service: string, event: ServiceEvent): StepResult;
-  /** Frees the services of a node that is proven to run nothing any more. */
+  /** Releases the services of a node that is proven to be running nothing. */
   ownerGone(node: NodeId, why: string): void;
-  /** Forgets a service that was removed from cluster.xml and the ledger: a later one of that name is a new one. */
+  /** Forgets a service that was removed from cluster.xml and the ledger, so that its name can be reused. */
   forget(service: string): void;
   /** Whether a member that does not own the service may run it. */
   inDoubt(service: string): boolean;
-  /** Notes that the member may run the service without owning it: nobody else starts it before that is settled. */
+  /** Records that the member may be running a service it does not own. This blocks starts until it is resolved. */
   doubt(service: string, node: NodeId): void;
   /** Handles a member's report that it has active resources of a service that it does not own. */
   strayFound(service: string, node: NodeId, resources: string): void;
-  /** Places what waits, moves what has to leave, fails back; call it when anything changed. */
+  /** Places waiting services and performs due moves and failbacks. Must be called after any change. */
   evaluate(): void;
-  /** Reason for which the service's stop or restart in place has to wait; undefined when it need not. */
+  /** Why the service's stop or restart in place has to wait, if it does. */
   stopWaits(service: string): string | undefined;
   /** See NodeFacts.isChanging. */
   isChanging(service: string): boolean;
   /** See Relocation.waits. */
   leaveWaits(): readonly Condition[];
   readonly migratable: (service: ServiceConfig) => Migratable;
-  /** Services and the nodes where they run, as decided. */
+  /** The services and their assigned nodes. */
   readonly index: ServiceIndex;
   stop(): void;
 }
@@ -130,9 +129,9 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     return current;
   }
 
-  function is(id: string, so: (service: ServiceConfig) => boolean): boolean {
+  function is(id: string, predicate: (service: ServiceConfig) => boolean): boolean {
     const service = index().find(id);
-    return service !== undefined && so(service);
+    return service !== undefined && predicate(service);
   }
 
   function entryOf(service: ServiceConfig): ServiceEntry {
@@ -152,8 +151,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     settled: deps.changed,
     nodeName,
   });
-  // All entries of a batch come in force together, and whoever follows them looks at every service.
-  const cameInForce = oncePerBurst(() => void (stopped || deps.changed()));
+  // All entries of a batch are stored together, and each notification causes a scan of every service.
+  const notifyStored = oncePerBurst(() => void (stopped || deps.changed()));
   const placing = createPlacement({ ...deps, index, doubtAbout, apply });
   const moving = createRelocation({ ...deps, index, ranks: placing.ranks, apply, nodeName });
   const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped);
@@ -172,21 +171,21 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     if (service === undefined || entry === undefined) throw new Error(`no service ${id} in cluster.xml`);
     const maintenance = deps.maintenance();
     const result = stepOrHold(entry, event, { now: clock.wall(), service, nodeName, maintenance });
-    const ordered = result.refusal === undefined ? RESTRICTS[event.type] : undefined;
-    // The command has looked on all members, or the operator has confirmed it for those that can't tell.
+    const restriction = result.refusal === undefined ? RESTRICTS[event.type] : undefined;
+    // The command has probed all members, or the operator has vouched for those with an unclear result.
     if (event.type === 'disable' && result.accepted && needsCleaning(entry)) runner.dropDoubts(id);
     if (event.type !== 'copy-paused') haltSecondCopies(id, result.entry);
-    if (result.entry === entry && ordered === undefined) return result;
+    if (result.entry === entry && restriction === undefined) return result;
     entries.set(id, result.entry);
     index().set(id, result.entry);
     placing.changed(id);
     const number = result.orders.length > 0 ? runner.announce(id) : 0;
-    const storing = deps.submit(new Map([[id, result.entry]]), ordered);
+    const storing = deps.submit(new Map([[id, result.entry]]), restriction);
     stored.set(id, storing);
     if (event.type === 'migrated') clearAway(service, event, result.entry, storing);
     void storing.then((inForce) => {
       if (!inForce || stopped) return;
-      cameInForce();
+      notifyStored();
       for (const order of result.orders) runner.carryOut(id, order, number);
     });
     return result;
@@ -208,8 +207,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   }
 
   /**
-   * After a migration, the node that is without the guest still uses what that stands on. Until it has let go of that,
-   * it counts as one that may run the service: so it is stopped there, by the next coordinator if need be.
+   * After a migration, the node without the guest still uses the guest's storage. Until it has released the storage, it
+   * is treated as possibly running the service, so the service is stopped there, by the next coordinator if necessary.
    */
   function clearAway(
     service: ServiceConfig,
@@ -230,7 +229,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     if (entry.state === 'started' && is(service, deps.canMoveExternally)) {
       // A guest that was migrated without Picket is not a second copy. The recovery on its former owner adopts it.
       const there = await perform(entry.owner, service, 'probe');
-      // The guest's process can be alive on the owner although its libvirt does not answer.
+      // The guest's process can be alive on the owner although its libvirt does not respond.
       const isAlive =
         there.kind === 'done' && there.active && is(service, (one) => onlyResource(one) !== undefined);
       const stray = isAlive ? await perform(node, service, 'probe') : undefined;
@@ -251,7 +250,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     runner.doubt({ service, node });
   }
 
-  /** Failback delays and pauses between tries end by time alone. */
+  /** Failback and retry delays expire without any event, so they need a timer. */
   function armTimer(): void {
     timer();
     const next = moving.next(placedAt);
@@ -264,7 +263,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     moving.atOnce();
     placing.place(own);
     runner.release();
-    // Looking at every service is too expensive for every answer of a hundred starts.
+    // Reviewing every service after each reply would be too expensive during a hundred starts.
     if (review !== undefined) return;
     review = clock.after(REVIEW_AFTER_MS, () => {
       review = undefined;

@@ -1,4 +1,4 @@
-/** Looks on all members for a service in `failed` or `error`: an operator's word counts only where one can't tell. */
+/** Probes all members for a service in `failed` or `error`. The operator decides only where a result is unclear. */
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Perform } from './migration-runner.ts';
@@ -14,13 +14,13 @@ export interface CopiesDeps {
 export interface Copies {
   /** Members on which the service was found running. */
   readonly running: readonly NodeId[];
-  /** Members that can't tell, and why. */
+  /** Members with an unclear result, and the reason. */
   readonly unclear: readonly { readonly node: NodeId; readonly why: string }[];
 }
 
-/** Limit for all members' answers, longer than most agents take for a probe. */
-const PATIENCE_MS: Millis = 30_000;
-const LOOK_AGAIN_MS: Millis = 500;
+/** The timeout for all replies. It is longer than most agents need for a probe. */
+const TIMEOUT_MS: Millis = 30_000;
+const RETRY_MS: Millis = 500;
 
 /** Probes the service on all members. Never rejects. */
 export async function findCopies(
@@ -28,26 +28,26 @@ export async function findCopies(
   service: string,
 ): Promise<Copies> {
   const running: NodeId[] = [];
-  const unclear = new Map(members.map((node) => [node, 'it has not answered yet']));
+  const unclear = new Map(members.map((node) => [node, 'it has not responded yet']));
   const late = new AbortController();
   const ended = AbortSignal.any([over, late.signal]);
 
-  async function lookOn(node: NodeId): Promise<void> {
+  async function probeOn(node: NodeId): Promise<void> {
     while (!ended.aborted) {
-      const look = await perform(node, service, 'probe');
+      const probe = await perform(node, service, 'probe');
       if (ended.aborted) return;
-      unclear.set(node, look.reason);
-      if (look.kind === 'done') {
-        const runs = look.state === 'running' || look.stillRuns === true;
+      unclear.set(node, probe.reason);
+      if (probe.kind === 'done') {
+        const runs = probe.state === 'running' || probe.stillRuns === true;
         if (runs) running.push(node);
-        if (runs || look.state === 'stopped') unclear.delete(node);
+        if (runs || probe.state === 'stopped') unclear.delete(node);
         return;
       }
-      await pause(clock, LOOK_AGAIN_MS, ended);
+      await pause(clock, RETRY_MS, ended);
     }
   }
 
-  await Promise.race([Promise.all(members.map(lookOn)), pause(clock, PATIENCE_MS, ended)]);
+  await Promise.race([Promise.all(members.map(probeOn)), pause(clock, TIMEOUT_MS, ended)]);
   late.abort();
   return { running, unclear: [...unclear].map(([node, why]) => ({ node, why })) };
 }

@@ -1,4 +1,4 @@
-/** Messages to operators about standby and reboots, one line each. Pure. */
+/** One-line messages to operators about standby and reboots. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { firstOf } from '#src/conditions/words.ts';
@@ -8,17 +8,19 @@ const SHOWN = 5;
 
 export function begun(name: string, { moving, stays }: Left): CommandResult {
   const where =
-    moving.length === 0 ? '' : `: ${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'moves' : 'move'} away`;
+    moving.length === 0
+      ? ''
+      : `; ${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'is' : 'are'} being moved`;
   return result('SUCCESS', `${name} is in standby${where}${remaining(stays)}`);
 }
 
 export function emptied(name: string, { moving, stays }: Left): CommandResult {
   if (moving.length > 0) {
-    const words = `${toMove(moving)}: see picket status`;
-    return result('FAIL', `${name} is in standby${remaining(stays)}; ${words}`);
+    const text = `${toMove(moving)} (see picket status)`;
+    return result('FAIL', `${name} is in standby${remaining(stays)}; ${text}`);
   }
   if (stays.length > 0) return result('FAIL', `${name} is in standby${remaining(stays)}`);
-  return result('SUCCESS', `${name} is in standby and empty`);
+  return result('SUCCESS', `${name} is in standby and has been drained`);
 }
 
 export function remains({ moving, stays }: Left): string {
@@ -30,18 +32,18 @@ export function remains({ moving, stays }: Left): string {
 }
 
 function toMove(moving: readonly string[]): string {
-  return `${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'is' : 'are'} still to move`;
+  return `${firstOf(moving, SHOWN)} ${moving.length === 1 ? 'has' : 'have'} not moved yet`;
 }
 
 export function notRebooted(name: string, why: string): string {
-  return `${name} is not rebooted: ${why}. To try again: picket reboot ${name} (--stop: stops what stays)`;
+  return `Reboot of ${name} aborted: ${why}. To retry, run: picket reboot ${name} (add --stop to stop services that cannot move)`;
 }
 
 function remaining(stays: Left['stays']): string {
-  const words = remains({ moving: [], stays });
-  return words === '' ? '' : `; ${words}`;
+  const text = remains({ moving: [], stays });
+  return text === '' ? '' : `; ${text}`;
 }
 
 export function viewChanged(): CommandResult {
-  return result('AGAIN', 'the view changed before that was stored; see picket status');
+  return result('AGAIN', 'the view changed before the command was stored; see picket status');
 }

@@ -1,7 +1,7 @@
 /**
- * Empties nodes in standby, as coordinator: services that another node can take move there, live if they can, at most
- * max_parallel at a time. Services that no node can take stay, unless their stop was asked for, and so do the node's
- * own instances: what they are the base of (a mirrored disk) is still of use to the others.
+ * Drains nodes in standby, on the coordinator. Services move to other nodes, live if possible, and at most max_parallel
+ * at a time. Unless the operator asked to stop them, services that no other node can take stay, and so do the node's own
+ * instances, because the other nodes still use what they provide (such as a mirrored disk).
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -44,27 +44,27 @@ export interface Left {
 export interface Stays {
   readonly service: string;
   readonly why: string;
-  /** Condition under which the service can move, with the command where there is one. */
+  /** The condition under which the service can move, with the command if there is one. */
   readonly ends: Ending;
-  /** The service has failed there, so a fence of the node frees it. Absent where an operator has frozen it. */
+  /** The service has failed on the node, so fencing the node releases it. Absent if the service is frozen. */
   readonly isFailed?: true;
 }
 
 export interface Drain {
-  /** Moves what can move now; call it when anything changed. */
+  /** Moves the services that can move now. Must be called after any change. */
   check(): void;
   left(node: NodeId): Left;
   /**
-   * Resolves when no service is moving away from the node any more, or `within` has passed (LONGEST_WAIT_MS at most,
-   * and by default); with undefined when the view ended before.
+   * Resolves when no more services are moving off the node, or after `within` (at most, and by default,
+   * LONGEST_WAIT_MS). Resolves with undefined if the view ends first.
    */
   done(node: NodeId, within?: Millis): Promise<Left | undefined>;
   stop(): void;
 }
 
-/** Interval of the checks for what ends by time alone, as a pause after a failed start. */
-const LOOK_AGAIN_MS: Millis = 5_000;
-/** Longest time that any command waits. */
+/** The polling interval for obstacles that expire without an event, such as the delay after a failed start. */
+const RECHECK_MS: Millis = 5_000;
+/** The longest time that any command waits. */
 export const LONGEST_WAIT_MS: Millis = 15 * 60_000;
 
 type Plan =
@@ -89,40 +89,40 @@ export function createDrain(deps: DrainDeps): Drain {
     return nameOfNode(deps.config().nodes, node);
   }
 
-  /** Services in the order in which they leave: those that start first leave last. */
-  function inTurn(): readonly ServiceConfig[] {
+  /** The services in drain order. Those that start first leave last. */
+  function inDrainOrder(): readonly ServiceConfig[] {
     return deps.config().services.toSorted((a, b) => a.priority - b.priority);
   }
 
-  function planFor(service: ServiceConfig, node: NodeId, word: DirectiveRecord): Plan {
+  function planFor(service: ServiceConfig, node: NodeId, standby: DirectiveRecord): Plan {
     const entry = services.entry(service.id);
-    // A service in `error` may run on any node, and a person chooses the copy that goes on: no reset does.
-    const mayBeCopy = entry?.state === 'error' && word.reboot?.reset !== undefined;
+    // A service in `error` may be running on any node. An operator must choose the surviving copy, not a reset.
+    const mayBeCopy = entry?.state === 'error' && standby.reboot?.reset !== undefined;
     if (entry === undefined || !(mayBeCopy || mayRunOn(entry).includes(node))) return { kind: 'away' };
-    if (service.only === node && word.stop !== true) return { kind: 'away' };
+    if (service.only === node && standby.stop !== true) return { kind: 'away' };
     const { id } = service;
     if (needsCleaning(entry)) {
       const cleanUp = disableWhenClean(id, entry, deps.config().nodes);
-      const plan = stays(entry.why, { ...advise`run, when it is cleaned up: ${cleanUp}`, manual: true });
+      const plan = stays(entry.why, { ...advise`after cleaning up, run: ${cleanUp}`, manual: true });
       return entry.state === 'failed' && !entry.frozen ? { ...plan, isFailed: true } : plan;
     }
     if (entry.frozen) return stays(`frozen: picket thaw ${id}`, toRun(picket('thaw', id)));
     if (entry.state !== 'started') return { kind: 'busy' };
     const pinned = frozenAbove(services.index, service.id);
-    if (pinned !== undefined) return stays(pinned, advise`what depends on it can go, too`);
+    if (pinned !== undefined) return stays(pinned, advise`its dependents can be moved too`);
     const others = services.moveRanks(service.id).filter((rank) => rank.node !== node);
     if (others.some(({ eligible }) => eligible)) return { kind: 'move' };
     if (others.some(({ passing }) => passing)) return { kind: 'busy' };
-    if (word.stop === true) return { kind: 'move' };
-    const why = `no other node can take it: ${others.map(against).join('; ')}`;
-    return stays(why, advise`another node can take it; to stop it: ${picket('disable', id)}`);
+    if (standby.stop === true) return { kind: 'move' };
+    const why = `no other node can take it: ${others.map(describeRank).join('; ')}`;
+    return stays(why, advise`another node can take it; to stop it instead, run: ${picket('disable', id)}`);
   }
 
-  function isOnItsWay(id: string): boolean {
+  function isMoving(id: string): boolean {
     const entry = services.entry(id);
     if (entry === undefined) return false;
-    // A service that no node can take is not moving any more. Blocked starts count as moving, unless an operator
-    // blocked them: a fence or a change of view ends by itself.
+    // A service that no node can take is no longer moving. A blocked start is treated as moving unless an operator
+    // blocked it, because a fence or a view change finishes without intervention.
     if (wantsStart(entry)) {
       const blocked = deps.startsBlocked() !== undefined && directives.startsBlocked() === undefined;
       return blocked || services.unplaced(id) === undefined;
@@ -130,15 +130,15 @@ export function createDrain(deps: DrainDeps): Drain {
     return isInTransit(entry);
   }
 
-  function move(node: NodeId, word: DirectiveRecord): void {
+  function move(node: NodeId, standby: DirectiveRecord): void {
     const name = nameOf(node);
-    for (const service of inTurn()) {
+    for (const service of inDrainOrder()) {
       if ([...moves.values()].filter((from) => from === node).length >= deps.config().maxParallel) return;
-      const plan = planFor(service, node, word);
+      const plan = planFor(service, node, standby);
       if (plan.kind !== 'move') continue;
-      // Services that are kept together with it move along.
+      // Services in the same keep-together group move with it.
       const group = [service.id, ...services.companions(service.id)];
-      services.move(service.id, { why: `${name} is in standby`, must: word.stop === true });
+      services.move(service.id, { why: `${name} is in standby`, must: standby.stop === true });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);
     }
   }
@@ -147,13 +147,13 @@ export function createDrain(deps: DrainDeps): Drain {
     // Each move changes an entry, which calls check() again.
     if (stopped || checking) return;
     checking = true;
-    for (const id of [...moves.keys()]) if (!isOnItsWay(id)) moves.delete(id);
+    for (const id of [...moves.keys()]) if (!isMoving(id)) moves.delete(id);
     const nodes = inStandby();
     const before = moves.size;
     if (deps.startsBlocked() === undefined) {
       for (const node of nodes) {
-        const word = directives.standby(node);
-        if (word !== undefined) move(node, word);
+        const standby = directives.standby(node);
+        if (standby !== undefined) move(node, standby);
       }
     }
     checking = false;
@@ -164,19 +164,19 @@ export function createDrain(deps: DrainDeps): Drain {
     }
     timer();
     if (nodes.some((node) => left(node).moving.length + left(node).stays.length > 0))
-      timer = clock.after(LOOK_AGAIN_MS, check);
+      timer = clock.after(RECHECK_MS, check);
   }
 
   function left(node: NodeId): Left {
-    const word = directives.standby(node);
-    if (word === undefined || stopped) return { moving: [], stays: [] };
-    const moving = [...moves].flatMap(([id, from]) => (from === node && isOnItsWay(id) ? [id] : []));
+    const standby = directives.standby(node);
+    if (standby === undefined || stopped) return { moving: [], stays: [] };
+    const moving = [...moves].flatMap(([id, from]) => (from === node && isMoving(id) ? [id] : []));
     const staying: Stays[] = [];
     const blocked = directives.startsBlocked();
     const unblock = directives.maintenance() === undefined ? picket('unlock') : picket('maintenance', 'off');
-    for (const service of inTurn()) {
+    for (const service of inDrainOrder()) {
       if (moving.includes(service.id)) continue;
-      const plan = planFor(service, node, word);
+      const plan = planFor(service, node, standby);
       if (plan.kind === 'stays') {
         const { kind: _, ...reason } = plan;
         staying.push({ service: service.id, ...reason });
@@ -225,7 +225,7 @@ function stays(why: string, ends: Ending): Extract<Plan, { kind: 'stays' }> {
   return { kind: 'stays', why, ends };
 }
 
-function against({ name, reasons }: NodeRank): string {
+function describeRank({ name, reasons }: NodeRank): string {
   return `${name}: ${reasons.join(', ')}`;
 }
 

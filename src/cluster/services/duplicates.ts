@@ -5,7 +5,7 @@
 import type { NodeId } from '#src/membership/types.ts';
 import type { Perform } from './migration-runner.ts';
 
-/** Two copies may be writing to the same disks, so an order about them is retried only briefly. */
+/** Two copies may be writing to the same disks, so a command about them is retried only briefly. */
 export const DUPLICATE_ATTEMPTS = 3;
 
 export interface DuplicatesDeps {
@@ -23,7 +23,7 @@ export async function pauseDuplicates(
   service: string,
   owner: NodeId,
 ): Promise<void> {
-  /** Pauses one of two copies and returns the other. The owner's copy is paused only if the other one cannot be. */
+  /** Pauses one of two copies and returns the survivor. The owner's copy is paused only as a last resort. */
   async function keepOne(one: NodeId, other: NodeId): Promise<NodeId> {
     // The choice must not depend on the order of the answers, or a later round would pause the surviving copy.
     const isOtherFirst = other === owner || (one !== owner && other < one);

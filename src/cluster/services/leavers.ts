@@ -1,4 +1,4 @@
-/** Waits of leaving nodes, as every member sees them: services that have to stay or are still moving away. Pure. */
+/** The waits of leaving nodes, as every member shows them: services that cannot move or are still moving. */
 
 import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
@@ -18,14 +18,14 @@ import { cleanUp, needsCleaning } from './clean-up.ts';
 
 type Known = Pick<ClusterConfig, 'services' | 'nodes'>;
 
-/** A service that has to stay until somebody has done something. */
+/** A service that cannot move until an operator acts. */
 export interface Stuck {
   readonly id: string;
   readonly why: string;
   readonly ends: Ending;
 }
 
-/** Services that only this node can run now, as what they stand on is not current elsewhere: they keep it here. */
+/** The services that keep this node from leaving, because their storage is not up to date on any other node. */
 export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }: Known): readonly Stuck[] {
   const name = nameOfNode(nodes, node);
   if (standbyDirective(ledger, node)?.stop === true) return [];
@@ -33,7 +33,7 @@ export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }:
     const entry = serviceEntry(ledger, id);
     const why = readinessRecordOf(ledger, node)?.services[id]?.leave;
     if (why === undefined || entry?.state !== 'started' || entry.owner !== node) return [];
-    const ends = advise`that is over; to stop it all the same: ${picket('standby', name, '--stop')}`;
+    const ends = advise`that is resolved; to stop the service anyway, run: ${picket('standby', name, '--stop')}`;
     return [{ id, why, ends }];
   });
 }
@@ -41,7 +41,7 @@ export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }:
 export function stuckOn(node: NodeId, ledger: Ledger, { services, nodes }: Known): readonly Stuck[] {
   return services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);
-    // A service in `error` may run on any node: meanwhile nobody is recorded as left.
+    // A service in `error` may be running on any node, so no node is recorded as left until that is resolved.
     if (entry === undefined || (entry.state !== 'error' && !mayRunOn(entry).includes(node))) return [];
     if (needsCleaning(entry)) return [{ id, why: entry.why, ends: cleanUp(id, entry, nodes) }];
     if (entry.state !== 'started') return [];
@@ -54,11 +54,11 @@ export interface Leaver {
   readonly node: NodeId;
   /** `this node`, or its name. */
   readonly name: string;
-  /** Since when the node is to leave, wall-clock ms. */
+  /** When the leave was requested, wall-clock ms. */
   readonly since: Millis;
-  /** The leave was refused, and is tried again when nothing keeps the node any more. */
+  /** The leave was refused, and will be retried when nothing blocks it. */
   readonly postponed: boolean;
-  /** Why the leave was refused; empty where only the node itself knows. */
+  /** Why the leave was refused. Empty if only the leaving node has that information. */
   readonly why: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Carries out a live migration, as coordinator: has the target prepare, has the source migrate, and then asks both who
- * runs the service, whatever they answered. After a change of the coordinator only the last part is left to do.
+ * Runs a live migration on the coordinator. It prepares the target, starts the migration on the source, and then probes
+ * both nodes regardless of their replies. A new coordinator that takes over performs only the probes.
  */
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
@@ -11,7 +11,7 @@ import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/servic
 import type { Operation } from '#src/wire/frame-types.ts';
 import { judgeMigration } from './migration-verdict.ts';
 
-/** Has a node carry out an operation on a service. `target`: the node to which a `migrate` goes. */
+/** Executes an operation on a service on the given node. `target` is the destination of a `migrate`. */
 export type Perform = (
   node: NodeId,
   service: string,
@@ -19,7 +19,7 @@ export type Perform = (
   target?: NodeId,
 ) => Promise<Performed>;
 
-/** Repeats an order that was refused or whose reply was lost, up to `attempts` times in total and while `current`. */
+/** Repeats a command that was refused or whose reply was lost, up to `attempts` times in total and while `current`. */
 export function withRetries(
   { perform, clock }: { readonly perform: Perform; readonly clock: Clock },
   attempts: number,
@@ -29,7 +29,7 @@ export function withRetries(
     for (let attempt = 1; ; attempt += 1) {
       const result = await perform(...order);
       if (result.kind === 'done' || attempt >= attempts) return result;
-      await pause(clock, LOOK_AGAIN_MS);
+      await pause(clock, RETRY_MS);
       if (!current()) return result;
     }
   };
@@ -40,8 +40,8 @@ export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' |
   readonly members: ReadonlySet<NodeId>;
   /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
-  /** Notes for status what keeps a migration from ending. */
-  readonly saidOnTheWay: (service: string, words: string) => void;
+  /** Records for status why a migration has not finished. */
+  readonly saidOnTheWay: (service: string, message: string) => void;
 }
 
 export interface Way {
@@ -51,31 +51,35 @@ export interface Way {
 }
 
 export interface MigrationRunner {
-  /** Undefined when the outcome can't be known in this view, or is no longer needed (`current`). Never rejects. */
+  /** Undefined if the outcome cannot be determined in this view, or is no longer needed (`current`). Never rejects. */
   migrate(service: string, way: Way, current: () => boolean): Promise<ServiceEvent | undefined>;
-  /** Finds out how a migration ended that may still be in progress; begins nothing. */
+  /** Determines the outcome of a migration that may still be in progress, without starting one. */
   judge(service: string, way: Way, current: () => boolean): Promise<ServiceEvent | undefined>;
 }
 
-/** A target that takes longer to say whether it is ready is named in status. */
-const SAY_AFTER_MS: Millis = 1_000;
-/** Pause between two looks at both nodes. */
-const LOOK_AGAIN_MS: Millis = 500;
-/** Time for which one look counts at most: on a host under load each may take as long as all of them should. */
-const LOOK_COUNTS_MS: Millis = 6_000;
-/** The same pause after a leftover copy could not be stopped. */
-const END_AGAIN_MS: Millis = 5_000;
+/** If the target takes longer than this to prepare, status reports the wait. */
+const REPORT_AFTER_MS: Millis = 1_000;
+/** The delay between two probes of both nodes. */
+const RETRY_MS: Millis = 500;
+/** The most that one round of probes adds to the elapsed time. On a loaded host, one round could use up the timeout. */
+const MAX_ROUND_MS: Millis = 6_000;
+/** The delay after a leftover copy could not be stopped. */
+const STOP_RETRY_MS: Millis = 5_000;
 
 interface Attempt {
-  /** Failure so far, in words. */
+  /** The failure so far, if any. */
   readonly reason: string;
-  /** The source was told to begin. */
+  /** The migrate command was sent to the source. */
   readonly begun: boolean;
-  /** No node has reported a failure: a service that stayed on the source counts as interrupted, not as refused. */
+  /** No node reported a failure, so a migration that left the service on the source was interrupted, not refused. */
   readonly blameless: boolean;
 }
 
-const TAKEN_OVER: Attempt = { reason: 'its coordinator changed meanwhile', begun: true, blameless: true };
+const TAKEN_OVER: Attempt = {
+  reason: 'the coordinator changed during the migration',
+  begun: true,
+  blameless: true,
+};
 
 export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunner {
   const { perform, members, nodeName, clock, log } = deps;
@@ -83,35 +87,35 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
   async function attempt(service: string, { node, to }: Way, current: () => boolean): Promise<Attempt> {
     if (deps.mustLend(service)) {
       const lent = await perform(node, service, 'lend');
-      const reason = `${nodeName(node)} can't share its disks: ${lent.reason}`;
-      // An earlier version knows no such order, and would be asked for ever if that were nobody's fault.
+      const reason = `${nodeName(node)} cannot share its disks: ${lent.reason}`;
+      // An earlier version does not support this command, and would be asked forever if the failure were blameless.
       if (!isDone(lent)) return { reason, begun: false, blameless: false };
     }
-    const words = `${nodeName(to)} is asked whether it can take it`;
-    const answered = clock.after(SAY_AFTER_MS, () => deps.saidOnTheWay(service, words));
+    const message = `waiting for ${nodeName(to)} to confirm that it can take the service`;
+    const answered = clock.after(REPORT_AFTER_MS, () => deps.saidOnTheWay(service, message));
     const prepared = await perform(to, service, 'prepare');
     answered();
     const begun = isDone(prepared) && current();
     const { kind, reason } = begun ? await perform(node, service, 'migrate', to).then(readAnswer) : prepared;
-    const why = begun ? reason : `${nodeName(to)} can't take it: ${reason}`;
+    const why = begun ? reason : `${nodeName(to)} cannot take it: ${reason}`;
     return { reason: why, begun, blameless: kind === 'unknown' };
   }
 
-  /** State of the service by a probe on the node; undefined without an answer. */
-  async function look(node: NodeId, service: string): Promise<Look | undefined> {
-    const looked = await perform(node, service, 'probe');
-    return looked.kind === 'done' ? looked : undefined;
+  /** Probes the service on the node. Undefined if there is no reply. */
+  async function probe(node: NodeId, service: string): Promise<ProbeResult | undefined> {
+    const probed = await perform(node, service, 'probe');
+    return probed.kind === 'done' ? probed : undefined;
   }
 
-  /** Stops a leftover copy. Returns the pause before the next look, or why it can't be stopped. */
-  async function endCopy(service: string, where: NodeId, goesOn: boolean): Promise<Millis | string> {
-    log.warn({ service, node: where }, 'what a migration has left behind is stopped');
+  /** Stops a leftover copy. Returns the delay before the next probe, or why the copy cannot be stopped. */
+  async function stopCopy(service: string, where: NodeId, stillRuns: boolean): Promise<Millis | string> {
+    log.warn({ service, node: where }, 'stopping a copy left over from a migration');
     const stopped = await perform(where, service, 'stop');
-    if (stopped.kind === 'unknown' || stopped.ok) return LOOK_AGAIN_MS;
-    const words = `what it has left on ${nodeName(where)} can't be stopped: ${stopped.reason}`;
-    if (!goesOn) return words;
-    deps.saidOnTheWay(service, words);
-    return END_AGAIN_MS;
+    if (stopped.kind === 'unknown' || stopped.ok) return RETRY_MS;
+    const message = `cannot stop the leftover copy on ${nodeName(where)}: ${stopped.reason}`;
+    if (!stillRuns) return message;
+    deps.saidOnTheWay(service, message);
+    return STOP_RETRY_MS;
   }
 
   async function judge(
@@ -123,36 +127,36 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     const began = clock.now();
     const stayed = blameless ? 'interrupted' : begun ? 'stayed' : 'refused';
     let ranOnTarget = false;
-    let looked = 0;
-    const end = (outcome: MigrationOutcome, words: string): ServiceEvent => {
-      return { type: 'migrated', node, to, outcome, reason: words };
+    let probed = 0;
+    const end = (outcome: MigrationOutcome, message: string): ServiceEvent => {
+      return { type: 'migrated', node, to, outcome, reason: message };
     };
-    // A node that is no member any more is fenced, or comes back into another view: either settles the outcome.
+    // A node that is no longer a member is fenced or rejoins in another view. Either settles the outcome.
     while (current() && members.has(node) && members.has(to)) {
-      let wait: Millis | string = LOOK_AGAIN_MS;
-      const here = await look(node, service);
-      // Nothing was sent, so the target does not matter; it may be unable to answer for long.
+      let wait: Millis | string = RETRY_MS;
+      const here = await probe(node, service);
+      // Nothing was sent, so there is no need to wait for the target, which may be unresponsive.
       if (!begun && here?.state === 'running' && current()) return end(stayed, reason);
       // A guest that was not resumed is reported as `may-run`, and would be destroyed as a leftover copy.
       if (current()) await acceptOnTarget(withRetries(deps, Infinity, current), service, to, here);
-      const there = here && current() ? await look(to, service) : undefined;
+      const there = here && current() ? await probe(to, service) : undefined;
       if (!current()) return undefined;
       if (here !== undefined && there !== undefined) {
-        looked += 1;
-        const waited = Math.min(clock.now() - began, looked * LOOK_COUNTS_MS);
+        probed += 1;
+        const waited = Math.min(clock.now() - began, probed * MAX_ROUND_MS);
         const migrating = here.migrating === true;
-        const looks = { source: here.state, target: there.state, migrating, ranOnTarget, waited };
-        const verdict = judgeMigration(looks);
+        const probes = { source: here.state, target: there.state, migrating, ranOnTarget, waited };
+        const verdict = judgeMigration(probes);
         if (migrating) deps.saidOnTheWay(service, here.reason);
-        const words = reason || [here.reason, there.reason].filter((one) => one !== '').join('; ');
+        const message = reason || [here.reason, there.reason].filter((one) => one !== '').join('; ');
         if (verdict.kind === 'over')
-          return end(verdict.outcome === 'stayed' ? stayed : verdict.outcome, words);
+          return end(verdict.outcome === 'stayed' ? stayed : verdict.outcome, message);
         ranOnTarget = there.state === 'running';
         // Two running copies must be confirmed and paused without delay.
         if (ranOnTarget && here.state === 'running') wait = 0;
-        // A service that still runs goes on, whatever is left on the other node.
+        // A service that is still running keeps running, even if a leftover copy cannot be stopped.
         if (verdict.kind === 'stop')
-          wait = await endCopy(service, verdict.where === 'source' ? node : to, here.state !== 'stopped');
+          wait = await stopCopy(service, verdict.where === 'source' ? node : to, here.state !== 'stopped');
         if (!current()) return undefined;
         if (typeof wait === 'string') return end('unclear', wait);
       }
@@ -184,7 +188,7 @@ export async function acceptOnTarget(
   await perform(target, service, source.handover === 'running' ? 'resume' : 'keep-paused');
 }
 
-type Look = Extract<Performed, { kind: 'done' }>;
+type ProbeResult = Extract<Performed, { kind: 'done' }>;
 
 function isDone(performed: Performed): boolean {
   return performed.kind === 'done' && performed.ok;

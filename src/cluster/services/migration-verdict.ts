@@ -1,6 +1,6 @@
 /**
- * Judges a migration by two looks: first at the source, then at the target. In this order, because a service never
- * comes back to life on the source that it has left: after a stopped source, the target's answer is final. Pure.
+ * Determines the outcome of a migration from two probes, first of the source and then of the target. The order matters:
+ * a service never resumes on a source that it has left, so after a stopped source the target's result is final.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { MigrationOutcome } from '#src/resources/rules/service-events.ts';
@@ -10,13 +10,13 @@ export interface MigrationLooks {
   readonly source: LocalState;
   readonly target: LocalState;
   /**
-   * The service is leaving its source, and nothing can hurry that (MonitorResult.migrating). The target's word for it does
-   * not count: what is left there when its source has died may stay so for ever.
+   * The source reports a migration in progress that cannot be hurried (MonitorResult.migrating). The same report from
+   * the target is ignored, because a copy whose source has died may stay in that state forever.
    */
   readonly migrating: boolean;
-  /** The look before these already found the service running on the target. */
+  /** The previous probe already found the service running on the target. */
   readonly ranOnTarget: boolean;
-  /** Time since the first look. */
+  /** The time since the first probe. */
   readonly waited: Millis;
 }
 
@@ -24,39 +24,39 @@ type Found = Exclude<MigrationOutcome, 'refused' | 'interrupted'>;
 
 export type Verdict =
   | { readonly kind: 'over'; readonly outcome: Found }
-  /** Something is still going on, or is about to vanish: look again. */
+  /** The state is still changing, or a copy is about to disappear. Probe again. */
   | { readonly kind: 'again' }
-  /** Source or target is left with a copy that is not the running guest: it is stopped there. */
+  /** The source or the target has a leftover copy that must be stopped. */
   | { readonly kind: 'stop'; readonly where: 'source' | 'target' };
 
 /**
- * How long the target may be unclear before its copy is stopped: a copy that lost its source in the middle vanishes by
- * itself after 6.7 s (measured with libvirt).
+ * How long the target's state may be unclear before its copy is stopped. A copy that loses its source during the
+ * migration disappears after 6.7 s (measured with libvirt).
  */
 export const PATIENCE_MS: Millis = 10_000;
-/** How long the source may be unable to tell: a libvirtd that is restarted there is no reason to stop a guest. */
+/** How long the source's state may be unclear. A libvirtd restart there must not cause the guest to be stopped. */
 export const SOURCE_PATIENCE_MS: Millis = 30_000;
-/** A migration that is still in progress shows on the target within this time. */
+/** A migration that is still in progress becomes visible on the target within this time. */
 export const CALM_MS: Millis = 5_000;
 
 const AGAIN: Verdict = { kind: 'again' };
 
-export function judgeMigration(looks: MigrationLooks): Verdict {
-  const { source, target, waited } = looks;
-  if (looks.migrating) return AGAIN;
-  const patient = waited < PATIENCE_MS;
+export function judgeMigration(probes: MigrationLooks): Verdict {
+  const { source, target, waited } = probes;
+  if (probes.migrating) return AGAIN;
+  const mayWait = waited < PATIENCE_MS;
   switch (source) {
     case 'stopped':
       if (target === 'running') return over('moved');
       if (target === 'stopped') return over('gone');
-      return patient ? AGAIN : { kind: 'stop', where: 'target' };
+      return mayWait ? AGAIN : { kind: 'stop', where: 'target' };
     case 'running':
-      if (target === 'running') return looks.ranOnTarget ? over('twice') : AGAIN;
-      if (target === 'may-run') return patient ? AGAIN : { kind: 'stop', where: 'target' };
+      if (target === 'running') return probes.ranOnTarget ? over('twice') : AGAIN;
+      if (target === 'may-run') return mayWait ? AGAIN : { kind: 'stop', where: 'target' };
       return waited < CALM_MS ? AGAIN : over('stayed');
     case 'may-run':
       if (waited < SOURCE_PATIENCE_MS) return AGAIN;
-      // The copy that runs on the target goes on; what is left on the source is stopped.
+      // The copy on the target keeps running, and the leftover on the source is stopped.
       return target === 'running' ? { kind: 'stop', where: 'source' } : over('unclear');
   }
 }

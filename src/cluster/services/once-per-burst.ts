@@ -1,6 +1,6 @@
-/** Spares work that is asked for many times in a row, by promises that have resolved together. */
+/** Coalesces repeated calls from promises that resolve together. */
 
-/** The first call of a burst runs `work` at once; all others together run it once more, right after the burst. */
+/** The first call of a burst runs `work` immediately. Any further calls run it once more, right after the burst. */
 export function oncePerBurst(work: () => void): () => void {
   let calls = 0;
   return () => {

@@ -1,6 +1,6 @@
 /**
- * Carries out the coordinator's orders on this node's services, reports what runs here, and tells the coordinator when
- * something failed. Only the coordinator of this node's active view is obeyed.
+ * Executes the coordinator's commands on this node's services, and reports their states and failures. Commands are
+ * accepted only from the coordinator of this node's active view.
  */
 
 import type { MigrationTarget } from '#src/agents/agent.ts';
@@ -27,61 +27,61 @@ export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly local: LocalServices;
   readonly services: () => readonly string[];
   readonly target: (node: NodeId) => MigrationTarget | undefined;
-  /** Tells the coordinator; resolves with false when it could not be told. */
+  /** Sends a report to the coordinator. Resolves with false on failure. */
   readonly tell: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
   readonly restarting: () => boolean;
-  /** Why nothing may be started here, whoever orders it. */
+  /** Why all starts are forbidden on this node, if they are. */
   readonly forbidsStart: () => string | undefined;
-  /** Why the service may not start with the configuration in use: another one still has a resource of it. */
+  /** Why the service cannot start with the current configuration: another service still holds one of its resources. */
   readonly heldBack: (service: string) => string | undefined;
 }
 
 export interface OrderExecutor {
-  /** Forgets queued orders and reports the state of every service; see AgreementHost.report. */
+  /** Drops queued commands and reports the state of every service. See AgreementHost.report. */
   report(): readonly ServiceReport[];
-  /** Carries out an order of the member `from`. Never rejects. */
-  perform(from: Member, order: Extract<Request, { type: 'perform' }>): Promise<Reply>;
-  /** Applies the ledger: what runs here, and what is frozen. */
+  /** Executes a command from the member `from`. Never rejects. */
+  perform(from: Member, command: Extract<Request, { type: 'perform' }>): Promise<Reply>;
+  /** Applies the ledger's record of which services run here and which are frozen. */
   follow(): void;
-  /** Tells the coordinator that a monitor failed here. */
+  /** Reports a failed monitor to the coordinator. */
   failed(service: string, resource: string, reason: string): void;
-  /** Whether this node may restart resources of that service without an order: it owns it, and has no doubt of that. */
+  /** Whether this node is certain that it owns the service, and may therefore restart its resources without a command. */
   mayMend(service: string): boolean;
-  /** Why this node may start nothing on its own knowledge; undefined when it may trust that. */
+  /** Why this node cannot trust its own state enough to start anything. Undefined if it can. */
   doubts(): string | undefined;
-  /** Tells the coordinator when other parts of a service here are down than the ledger says. */
+  /** Reports to the coordinator if the local parts that are down differ from the ledger. */
   partsChanged(): void;
 }
 
 type PerformRequest = Extract<Request, { type: 'perform' }>;
 
-const TELL_AGAIN_MS = 1_000;
+const RESEND_MS = 1_000;
 
 export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
   const { self, local, log, clock } = deps;
   const failures = new Map<string, { readonly resource: string; readonly reason: string }>();
   const adopted = new Set<string>();
-  let telling = false;
-  let again: Cancel = () => {};
+  let sending = false;
+  let cancelResend: Cancel = () => {};
   const parts = createPartReports(deps);
 
   function refuse(reason: string, isStart = false): Reply {
-    if (isStart) log.debug({ startsHeldBack: reason }, 'an order to start is refused');
+    if (isStart) log.debug({ startsHeldBack: reason }, 'refusing a start command');
     return { type: 'refused', reason, promised: deps.agreement().highestEpoch };
   }
 
   /**
-   * The order's ledger version is ignored. An order is sent only after all members have stored its decision, which
-   * `unfounded` verifies, so a change that this node still lacks is about something else.
+   * The command's ledger version is ignored. A command is sent only after all members have stored its decision, which
+   * `unfounded` verifies, so any change that this node still lacks is unrelated.
    */
   function objection(from: Member, epoch: Epoch): string | undefined {
-    if (deps.restarting()) return 'the daemon restarts';
+    if (deps.restarting()) return 'the daemon is restarting';
     return deps.agreement().obeys(from, epoch) ? undefined : 'not the coordinator of the active view';
   }
 
-  async function carryOut({ service, operation, epoch, target }: PerformRequest): Promise<Reply> {
+  async function execute({ service, operation, epoch, target }: PerformRequest): Promise<Reply> {
     if (operation === 'probe') {
       const entry = serviceEntry(deps.agreement().ledger, service);
       const target = entry?.owner === self ? entry.migration?.to : undefined;
@@ -94,15 +94,15 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       local.release(service);
       return { type: 'performed', epoch, ok: true, reason: '', state: local.localState(service) };
     }
-    const result = await carryOutInTurn(service, operation, target ?? 0);
-    // Nothing has been tried, so nothing has failed: the coordinator may ask again.
+    const result = await executeQueued(service, operation, target ?? 0);
+    // The operation was not attempted, so it has not failed and the coordinator may retry.
     if (!result.ok && result.dropped) return refuse(result.reason, operation === 'start');
     const reason = result.ok ? '' : result.reason;
     const moved = !result.ok && result.movedAway && { movedAway: true as const };
     return { type: 'performed', epoch, ok: result.ok, reason, state: local.localState(service), ...moved };
   }
 
-  function carryOutInTurn(
+  function executeQueued(
     service: string,
     operation: Exclude<Operation, 'probe' | 'release'>,
     to: NodeId,
@@ -136,29 +136,29 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     }
   }
 
-  async function tellAll(): Promise<void> {
-    if (telling) return;
-    telling = true;
+  async function reportFailures(): Promise<void> {
+    if (sending) return;
+    sending = true;
     for (const [service, failure] of failures) {
       const agreement = deps.agreement();
       const epoch = agreement.activeView?.epoch;
       const entry = serviceEntry(agreement.ledger, service);
       if (entry === undefined || entry.owner !== self || entry.state !== 'started') {
-        // The coordinator has acted on the failure, or somebody else decides now.
+        // The coordinator has acted on the failure, or this node no longer owns the service.
         if (epoch !== undefined) failures.delete(service);
         continue;
       }
       if (epoch !== undefined) await deps.tell({ type: 'report', epoch, service, ...failure });
     }
-    telling = false;
-    // Failures are told again until the ledger shows that the coordinator knows: a report may be lost with a view.
-    again();
-    if (failures.size > 0) again = clock.after(TELL_AGAIN_MS, () => void tellAll());
+    sending = false;
+    // A report can be lost when a view ends, so failures are resent until the ledger shows a reaction.
+    cancelResend();
+    if (failures.size > 0) cancelResend = clock.after(RESEND_MS, () => void reportFailures());
   }
 
   /**
-   * State of the service for a report: `may-run` while it migrates, as it may come or go at any time, and until a look
-   * has settled where it is. Not in a boot that was never a member while it migrated.
+   * The state to report. A migrating service can arrive or leave at any time, so it is `may-run` until a probe has
+   * located it. This does not apply if this node has rebooted since it was last a member.
    */
   function stateForReport(service: string): LocalState {
     const { ledger } = deps.agreement();
@@ -169,32 +169,40 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     return local.localState(service);
   }
 
-  /** Why the ledger does not justify an order that starts the service here or migrates it; undefined when it does. */
+  /** Why the ledger does not justify a command that starts or migrates the service. Undefined if it does. */
   function unfounded({ service, operation, target }: PerformRequest): string | undefined {
     const { ledger } = deps.agreement();
     const entry = serviceEntry(ledger, service);
     const mine = entry?.owner === self;
     switch (operation) {
       case 'start':
-        return mine && entry.state === 'starting' ? undefined : 'the ledger does not say that it starts here';
+        return mine && entry.state === 'starting'
+          ? undefined
+          : 'the service is not recorded as starting on this node';
       case 'start-changed':
-        return mine && entry.state === 'started' ? undefined : 'the ledger does not say that it runs here';
+        return mine && entry.state === 'started'
+          ? undefined
+          : 'the service is not recorded as running on this node';
       case 'prepare':
         if (entry?.state !== 'migrating' || entry.migration?.to !== self)
-          return 'the ledger does not say that it migrates to this node';
-        // The service still runs with an older config version there, and would count as up to date here.
-        return isChanging(ledger, service) ? 'it has to follow the new cluster.xml first' : undefined;
+          return 'the service is not recorded as migrating to this node';
+        // The service still runs with an older configuration on the source, but would be treated as up to date here.
+        return isChanging(ledger, service)
+          ? 'the new cluster.xml must be applied to the service first'
+          : undefined;
       case 'lend':
         return mine && entry.state === 'migrating'
           ? undefined
-          : 'the ledger does not say that it migrates from here';
+          : 'the service is not recorded as migrating from this node';
       case 'migrate':
         return mine && entry.state === 'migrating' && entry.migration?.to === target
           ? undefined
-          : 'the ledger does not say that it migrates from here to that node';
+          : 'the service is not recorded as migrating from this node to that target';
       case 'resume':
       case 'keep-paused':
-        return entry?.migration?.to === self ? undefined : 'the ledger has no migration of it to this node';
+        return entry?.migration?.to === self
+          ? undefined
+          : 'no migration of the service to this node is recorded';
       default:
         return undefined;
     }
@@ -205,13 +213,13 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (entry === undefined) return;
     local.setFrozen(id, isUnmanaged(ledger, id));
     const here = entry.state === 'started' && entry.owner === self;
-    // Adopted once: again would restart the monitoring, and count a failed service as running.
+    // A second adoption would restart the monitoring and treat a failed service as running.
     if (here && !adopted.has(id)) local.adopt(id, entry.partial);
     if (here) adopted.add(id);
     else adopted.delete(id);
-    // The migration's target is gone for good. libvirt may take minutes to notice, and nothing is monitored meanwhile.
+    // The migration's target is gone. libvirt may take minutes to detect that, and nothing is monitored until then.
     if (entry.state !== 'migrating') local.breakOff(id);
-    // Services that this node does not own are not monitored: a report could call one running that is gone.
+    // Services that this node does not own are not monitored, so a report could show one as running after it is gone.
     if (!mayRunOn(entry).includes(self)) local.release(id);
   }
 
@@ -220,19 +228,19 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       local.dropQueued();
       return deps.services().map((service) => ({ service, state: stateForReport(service), reason: '' }));
     },
-    async perform(from, order) {
+    async perform(from, command) {
       await deps.confirmed();
-      const wrong = objection(from, order.epoch) ?? unfounded(order);
-      if (wrong !== undefined) return refuse(wrong, order.operation === 'start');
-      const { operation } = order;
+      const wrong = objection(from, command.epoch) ?? unfounded(command);
+      if (wrong !== undefined) return refuse(wrong, command.operation === 'start');
+      const { operation } = command;
       const starts = operation === 'start' || operation === 'start-changed' || operation === 'prepare';
-      // A new configuration may have come in force after the order had left.
-      const forbidden = starts ? (deps.forbidsStart() ?? deps.heldBack(order.service)) : undefined;
+      // A new configuration may have become active after the command was sent.
+      const forbidden = starts ? (deps.forbidsStart() ?? deps.heldBack(command.service)) : undefined;
       if (forbidden !== undefined) return refuse(forbidden, true);
-      const reply = await carryOut(order);
+      const reply = await execute(command);
       const still = deps.agreement().activeView;
-      if (!sameEpoch(still?.epoch, order.epoch))
-        log.debug({ service: order.service }, 'an order outlived its view');
+      if (!sameEpoch(still?.epoch, command.epoch))
+        log.debug({ service: command.service }, 'a command outlived its view');
       return reply;
     },
     follow() {
@@ -245,12 +253,13 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     },
     failed(service, resource, reason) {
       failures.set(service, { resource, reason });
-      void tellAll();
+      void reportFailures();
     },
     doubts() {
-      if (deps.agreement().activeView === undefined) return 'this node is in no view of the cluster now';
+      if (deps.agreement().activeView === undefined) return 'this node is not currently a cluster member';
       if (deps.restarting()) return 'picketd is about to restart';
-      if (deps.confirmed() !== undefined) return 'this node stood still, and is not sure of its view';
+      if (deps.confirmed() !== undefined)
+        return 'this node has stalled and has not confirmed its membership yet';
       return deps.forbidsStart();
     },
     mayMend(service) {
@@ -265,6 +274,6 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
 }
 
 function unknownTarget(node: NodeId): TreeResult {
-  const reason = `cluster.xml here has no node ${node}`;
+  const reason = `node ${node} is not listed in the local cluster.xml`;
   return { ok: false, reason, dropped: false };
 }

@@ -1,9 +1,9 @@
-/** Turns a member's answer to an order into an event for the service's state machine. Pure. */
+/** Converts a member's reply to a command into an event for the service's state machine. */
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-/** Order that an entry in transition waits for, as the last coordinator's may be lost. A migration is only judged. */
+/** The command to resend for an entry in transition, as the original may be lost. A migration is only probed. */
 export function pendingOrder(entry: ServiceEntry): Order | undefined {
   const { owner: node, migration } = entry;
   if (node === 0) return undefined;
@@ -21,13 +21,13 @@ export function pendingOrder(entry: ServiceEntry): Order | undefined {
   }
 }
 
-/** An order to one node, about what runs there. */
+/** A command that involves a single node. */
 export interface PlainOrder {
   readonly type: 'start' | 'stop' | 'probe';
   readonly node: number;
 }
 
-/** `operation` differs from the order's when the order itself went unanswered. */
+/** `operation` differs from the command's type if the command itself got no reply. */
 export function readOutcome(
   order: PlainOrder,
   operation: PlainOrder['type'],
@@ -40,7 +40,7 @@ export function readOutcome(
     return {
       type: 'start-failed',
       node,
-      reason: reason || `found ${state} after an order that was not answered`,
+      reason: reason || `state is ${state} after a start command that got no reply`,
     };
   }
   switch (order.type) {

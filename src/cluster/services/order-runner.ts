@@ -1,7 +1,7 @@
 /**
- * Gives the orders that follow from the services' entries to the members, and finds out what came of them. An answer
- * counts only while its order is the last one for that service. A stop waits for the services that depend on it there.
- * A start waits until no other member may run the service; placement has not checked that for a restart in place.
+ * Sends the commands that result from the services' entries to the members, and determines their outcome. A reply is
+ * accepted only while its command is the latest for that service. A stop waits for the service's dependents on that
+ * node. A start waits until no other member may be running the service, which placement skips for a restart in place.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -19,7 +19,7 @@ import { createStartBatches } from './start-batches.ts';
 
 export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
-  /** Notes for status what keeps a migration from ending. */
+  /** Records for status why a migration has not finished. */
   readonly saidOnTheWay: (service: string, words: string) => void;
   readonly members: ReadonlySet<NodeId>;
   /** Whether the service is in cluster.xml. */
@@ -28,39 +28,39 @@ export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'no
   readonly maintenance: () => boolean;
   readonly canMoveExternally: (service: string) => boolean;
   readonly mustLend: (service: string) => boolean;
-  /** Services that must have stopped on the node before this one is stopped there, in words. */
+  /** The services that must stop on the node before this one, as text. */
   readonly stopsFirst: (service: string, node: NodeId) => readonly string[];
   readonly apply: (service: string, event: ServiceEvent) => void;
-  /** Called when an order or a doubt is over: others may have waited for it. */
+  /** Called when a command has completed or a doubt is resolved, because other services may be waiting for that. */
   readonly evaluate: () => void;
   readonly doubts: readonly Doubt[];
   readonly settled: () => void;
 }
 
 export interface OrderRunner {
-  /** The order's number: a later one for the same service makes its answer void. */
+  /** Assigns a number to the next command. A later command for the same service voids its reply. */
   announce(service: string): number;
-  /** Carries out the order; call it when the entry behind it is in force. */
+  /** Executes the command. Must be called only after all members have stored its entry. */
   carryOut(service: string, order: Order, number: number): void;
   begin(): void;
-  /** Adds a doubt that came up during the view, and begins to settle it. */
+  /** Adds a doubt that arose during the view, and starts resolving it. */
   doubt(doubt: Doubt): void;
-  /** The member has the rest of a service that has migrated away: that is stopped there, once `stored` has resolved. */
+  /** Stops the resources that a migrated service has left on the member, once `stored` has resolved. */
   leftOn(rest: Doubt, stored: Promise<unknown>): void;
-  /** Drops the service's doubts: an operator has made sure that it runs nowhere, or it is no longer Picket's. */
+  /** Drops the service's doubts, because an operator has verified that it is stopped, or it is no longer managed. */
   dropDoubts(service: string): void;
-  /** Gives the orders that had to wait, and need not any more. */
+  /** Sends the held commands that no longer have to wait. */
   release(): void;
-  /** Why the service's stop or start is not ordered yet, in words; undefined when it is, or none is due. */
+  /** Why the service's stop or start command is being held. Undefined if none is. */
   waits(service: string): string | undefined;
-  /** Members that may still run the service, in words: it may not start now; undefined when there are none. */
+  /** Describes the members that block a start because they may still be running the service, if any. */
   doubtAbout(service: string): string | undefined;
   mayRunOn(service: string | undefined, node: NodeId): boolean;
   stop(): void;
 }
 
-/** Pause before a member that did not answer is asked what came of an order. */
-const ASK_AGAIN_MS = 500;
+/** The delay before a member that did not reply is asked for the outcome of a command. */
+const RETRY_MS = 500;
 
 interface ExternalMovesDeps {
   readonly perform: Perform;
@@ -69,11 +69,11 @@ interface ExternalMovesDeps {
 }
 
 /**
- * How long a member is asked again if it cannot determine the guest's state, so that a libvirt that hangs on one node does
- * not keep the guests of the others down.
+ * How long a member is probed again if it cannot determine the guest's state. The limit keeps a hung libvirt on one node
+ * from blocking the guests of all other nodes.
  */
-const PATIENCE_MS: Millis = 10_000;
-const LOOK_AGAIN_MS: Millis = 500;
+const UNCLEAR_TIMEOUT_MS: Millis = 10_000;
+const PROBE_RETRY_MS: Millis = 500;
 
 export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
   const { clock, log } = deps;
@@ -96,7 +96,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       held.set(id, { order, number });
       return;
     }
-    const work = carriedOut(id, order, () => isCurrent(id, number));
+    const work = execute(id, order, () => isCurrent(id, number));
     const outcome = await (order.type === 'start'
       ? starts.take(work, (one) => one?.type === 'started')
       : work);
@@ -109,23 +109,23 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     if (order.type === 'start' || order.type === 'migrate') {
       const doubt = doubtAbout(id);
       const what = order.type === 'start' ? 'started' : 'migrated';
-      return doubt === undefined ? undefined : `waits to be ${what}: ${doubt}`;
+      return doubt === undefined ? undefined : `waiting to be ${what}: ${doubt}`;
     }
     const first = order.type === 'stop' ? waitsFor(id, order) : [];
-    return first.length === 0 ? undefined : `stops after ${first.join(', ')}`;
+    return first.length === 0 ? undefined : `will stop after ${first.join(', ')}`;
   }
 
   function doubtAbout(id: string): string | undefined {
     const nodes = [...doubts].filter(({ service }) => service === id).map(({ node }) => deps.nodeName(node));
-    return nodes.length === 0 ? undefined : `${nodes.join(', ')} may still run it: being checked`;
+    return nodes.length === 0 ? undefined : `checking whether it is still running on ${nodes.join(', ')}`;
   }
 
-  /** Services that must have stopped first, on each node of the order. */
+  /** The services that must stop first, on each node that the command involves. */
   function waitsFor(id: string, { node, to }: Order): readonly string[] {
     return [node, ...(to === undefined ? [] : [to])].flatMap((one) => deps.stopsFirst(id, one));
   }
 
-  async function carriedOut(
+  async function execute(
     id: string,
     { type, node, to }: Order,
     current: () => boolean,
@@ -150,7 +150,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     }
   }
 
-  /** Stops the service on its node. One that was moved away without Picket can't be: then finds where it runs. */
+  /** Stops the service on its node. If that fails because it was moved without Picket, locates it instead. */
   async function stopOne(
     id: string,
     node: NodeId,
@@ -165,7 +165,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     return there === undefined ? outcome : { type: 'found-elsewhere', node: there };
   }
 
-  /** Stops a migrating service on both nodes. The source first: then it sends nothing to the target any more. */
+  /** Stops a migrating service on both nodes. The source goes first, so that it sends nothing more to the target. */
   async function stopBoth(
     id: string,
     node: NodeId,
@@ -185,30 +185,30 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     return { type: 'stop-failed', node, reason: `on ${deps.nodeName(to)}: ${there.reason}` };
   }
 
-  /** Carries the order out and asks until it is known what came of it. */
+  /** Executes the command, and keeps asking until its outcome is known. */
   async function outcomeOf(
     id: string,
     order: PlainOrder,
     current: () => boolean,
   ): Promise<ServiceEvent | undefined> {
     let operation = order.type;
-    // A node outside the view obeys no order; its fence or the next view settles the outcome.
+    // A node outside the view accepts no commands. Its fence or the next view settles the outcome.
     while (deps.members.has(order.node)) {
       const performed = await deps.perform(order.node, id, operation);
       if (!current()) return undefined;
       if (performed.kind === 'done') return readOutcome(order, operation, performed);
       log.warn(
         { service: id, node: order.node, reason: performed.reason },
-        'no answer to an order; asking what came of it',
+        'no reply to a command; querying its outcome',
       );
       operation = order.type === 'stop' ? 'stop' : 'probe';
-      await pause(clock, ASK_AGAIN_MS);
+      await pause(clock, RETRY_MS);
       if (!current()) return undefined;
     }
     return undefined;
   }
 
-  /** Asks the member until it confirms that it does not run the service; a copy that may run there is stopped. */
+  /** Probes the member until it confirms that the service is stopped. A copy that may be running there is stopped. */
   async function settleDoubt(doubt: Doubt): Promise<void> {
     const { service, node } = doubt;
     let operation: PlainOrder['type'] = 'probe';
@@ -226,14 +226,14 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
         break;
       log.warn(
         { service, node, reason: performed.reason },
-        'a member that does not own the service may run it',
+        'the service may be running on a member that does not own it',
       );
       const stopFailed = operation === 'stop' && performed.kind === 'done';
       const isUnstoppable =
         performed.kind === 'done' && (performed.stillRuns ?? performed.partlyRuns) === true;
       const isUnowned = entry?.owner === 0 && entry.state !== 'error';
       if (isUnowned && (isUnstoppable || (stopFailed && !wantsStart(entry)))) {
-        // The stop failed, but the entry says stopped: now it will name this member, and a person can see to it.
+        // The stop failed although the entry shows stopped. Recording this member lets an operator clean up.
         doubts.delete(doubt);
         deps.apply(service, { type: 'reported', node, state: 'may-run', reason: performed.reason });
         return;
@@ -243,7 +243,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
         break;
       }
       if (!isUnowned && (isRunning || isUnstoppable)) {
-        // Two copies: an operator has to decide. The member is asked again until one is gone.
+        // There are two copies, so an operator must decide. The member is probed until one of them is gone.
         if (deps.known(service))
           deps.apply(service, { type: 'probed', node, state: 'running', reason: performed.reason });
         operation = 'probe';
@@ -258,7 +258,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
         const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped && doubts.has(doubt));
         if (operation === 'stop' && isSecondCopy) await perform(node, service, 'pause');
       }
-      await pause(clock, ASK_AGAIN_MS);
+      await pause(clock, RETRY_MS);
       if (!doubts.has(doubt)) return;
     }
     doubts.delete(doubt);
@@ -267,16 +267,16 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     deps.settled();
   }
 
-  /** Stops what a migration has left on the member, until that succeeds. */
+  /** Stops the resources that a migration has left on the member, retrying until that succeeds. */
   async function clearAway(rest: Doubt): Promise<void> {
     while (!stopped && doubts.has(rest)) {
       const performed = await deps.perform(rest.node, rest.service, 'stop');
       if (performed.kind === 'done' && performed.ok) break;
       log.warn(
         { ...rest, reason: performed.reason },
-        'what a migration has left behind can not be stopped yet',
+        'cannot yet stop the resources left over from a migration',
       );
-      await pause(clock, ASK_AGAIN_MS);
+      await pause(clock, RETRY_MS);
     }
     if (stopped || !doubts.delete(rest)) return;
     deps.evaluate();
@@ -329,9 +329,9 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
 }
 
 /**
- * Looks for a guest on all other members before it is started. Somebody may have moved it without Picket (`virsh
- * migrate`): then it is stopped on its node, and the reports of the others are older than the move. Finds another member
- * that runs the service; undefined when none does, or `current` is over. Never rejects.
+ * Probes all other members for a guest before it is started. An operator may have moved it without Picket (`virsh
+ * migrate`), in which case it is stopped on its node and the other members' reports predate the move. Returns the member
+ * that runs the service, or undefined if there is none or `current` returns false. Never rejects.
  */
 export async function findMovedExternally(
   { perform, members, clock }: ExternalMovesDeps,
@@ -342,23 +342,23 @@ export async function findMovedExternally(
   const { promise, resolve } = Promise.withResolvers<NodeId | undefined>();
   const over = new AbortController();
 
-  const end = clock.now() + PATIENCE_MS;
+  const end = clock.now() + UNCLEAR_TIMEOUT_MS;
 
-  async function lookOn(member: NodeId): Promise<void> {
+  async function probeOn(member: NodeId): Promise<void> {
     while (!over.signal.aborted && current()) {
-      const look = await perform(member, service, 'probe');
+      const probe = await perform(member, service, 'probe');
       // A member that has not probed proves nothing, however long that takes.
-      if (look.kind === 'done' && (look.state !== 'may-run' || clock.now() >= end)) {
-        // With `active`, the guest's process exists there, although its libvirt does not answer.
-        if (look.state === 'running' || look.active) resolve(member);
+      if (probe.kind === 'done' && (probe.state !== 'may-run' || clock.now() >= end)) {
+        // With `active`, the guest's process exists there, although its libvirt does not respond.
+        if (probe.state === 'running' || probe.active) resolve(member);
         return;
       }
-      await pause(clock, LOOK_AGAIN_MS, over.signal);
+      await pause(clock, PROBE_RETRY_MS, over.signal);
     }
   }
 
   const others = [...members].filter((member) => member !== node);
-  void Promise.all(others.map(lookOn)).then(() => resolve(undefined));
+  void Promise.all(others.map(probeOn)).then(() => resolve(undefined));
   const found = await promise;
   over.abort();
   return found;

@@ -1,6 +1,6 @@
 /**
- * Tells the coordinator which parts of the services here are down, until the ledger says the same: so the report
- * survives a lost message, a change of view, and the end of either daemon.
+ * Reports to the coordinator which parts of the local services are down, until the ledger matches. The report therefore
+ * survives a lost message, a view change, and the exit of either daemon.
  */
 
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -15,24 +15,24 @@ export interface PartReportsDeps {
   readonly self: NodeId;
   readonly agreement: () => Agreement;
   readonly local: Pick<LocalServices, 'parts'>;
-  /** Tells the coordinator; resolves with false when it could not be told. */
+  /** Sends a report to the coordinator. Resolves with false on failure. */
   readonly tell: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   readonly clock: Clock;
 }
 
 export interface PartReports {
-  /** Call it when the ledger or the parts of a service here have changed. */
+  /** Must be called when the ledger or the parts of a local service have changed. */
   check(): void;
 }
 
-const TELL_AGAIN_MS: Millis = 1_000;
+const RESEND_MS: Millis = 1_000;
 
 export function createPartReports(deps: PartReportsDeps): PartReports {
   const { self, local, clock } = deps;
-  let telling = false;
-  let again: Cancel = () => {};
+  let sending = false;
+  let cancelResend: Cancel = () => {};
 
-  /** Services that run here by the ledger, but with other parts down than it says. */
+  /** The local services whose stopped parts differ from the ledger. */
   function differing(): readonly string[] {
     const { ledger, activeView } = deps.agreement();
     if (activeView === undefined) return [];
@@ -43,10 +43,10 @@ export function createPartReports(deps: PartReportsDeps): PartReports {
     });
   }
 
-  async function tellAll(): Promise<void> {
-    if (telling) return;
-    telling = true;
-    again();
+  async function reportAll(): Promise<void> {
+    if (sending) return;
+    sending = true;
+    cancelResend();
     for (const service of differing()) {
       const epoch = deps.agreement().activeView?.epoch;
       if (epoch === undefined) break;
@@ -59,18 +59,18 @@ export function createPartReports(deps: PartReportsDeps): PartReports {
         partial: local.parts(service),
       });
     }
-    telling = false;
-    if (differing().length > 0) again = clock.after(TELL_AGAIN_MS, () => void tellAll());
+    sending = false;
+    if (differing().length > 0) cancelResend = clock.after(RESEND_MS, () => void reportAll());
   }
 
   return {
     check() {
-      if (!telling && differing().length > 0) void tellAll();
+      if (!sending && differing().length > 0) void reportAll();
     },
   };
 }
 
-/** Compares the parts by resource and state; their reasons may differ from one try to the next. */
+/** Compares the parts by resource and state only, because their reasons may differ between attempts. */
 export function sameParts(
   a: readonly ServicePart[] | undefined = [],
   b: readonly ServicePart[] | undefined = [],

@@ -1,6 +1,6 @@
 /**
- * Chooses, as coordinator, a node for each service that waits for one. The ranking itself is
- * resources/rules/placement.ts; relations between services are resources/rules/relations.ts.
+ * Chooses a node for each waiting service, on the coordinator. The ranking is in resources/rules/placement.ts, and the
+ * relations between services are in resources/rules/relations.ts.
  */
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -33,35 +33,35 @@ import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import { pausedUntil, returnsTo } from '#src/resources/unsteady.ts';
 
-/** Facts about the nodes that count in placement, besides the services there. */
+/** The facts about nodes that affect placement, other than the services on them. */
 export interface NodeFacts {
   readonly nodes: () => readonly { readonly id: NodeId; readonly name: string }[];
   readonly members: ReadonlySet<NodeId>;
-  /** Members that are leaving: their services move. */
+  /** The members that are leaving, and whose services must move. */
   readonly leaving: () => ReadonlySet<NodeId>;
-  /** Members that stay for now, and leave as soon as they can: they take only what would be down otherwise. */
+  /** The members whose leave is postponed. They take only services that would otherwise be down. */
   readonly toLeave: () => ReadonlySet<NodeId>;
-  /** Why an operator's standby keeps services off the node, in words; undefined when it is not in standby. */
+  /** The node's standby, as text. Undefined if it is not in standby. */
   readonly standby: (node: NodeId) => string | undefined;
-  /** Why the node takes no service before it uses the configuration in force, in words; undefined when it does. */
+  /** Why the node takes no services until it has applied the active configuration. Undefined if it has. */
   readonly behind: (node: NodeId) => string | undefined;
-  /** Whether the service still runs with an older config version: it can't migrate before that is over. */
+  /** Whether the service still runs with an older configuration, which prevents a migration. */
   readonly isChanging: (service: string) => boolean;
-  /** Whether the reason in `behind` is about to pass by itself: the node is worth waiting for. */
+  /** Whether the reason in `behind` is about to clear, so that the node is worth waiting for. */
   readonly almostReady: (node: NodeId) => boolean;
-  /** What speaks against the service there because of what it stands on; asked only for services that need it. */
+  /** The service's unmet prerequisites on the node. Called only for services that have prerequisites. */
   readonly unready: (node: NodeId, service: ServiceConfig) => Unready;
-  /** Whether the service stands on something that has to be ready before it can start. */
+  /** Whether the service has prerequisites that must be ready before it can start. */
   readonly needsGroundwork: (service: ServiceConfig) => boolean;
-  /** Why the node does not pass that health check; undefined when it does. */
+  /** Why the node fails the health check. Undefined if it passes. */
   readonly unhealthy: (node: NodeId, check: string) => Unhealthy | undefined;
 }
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly index: () => ServiceIndex;
-  /** Why no service may start; undefined when one may. `inPlace`: on its last node, as a lock and lost nodes allow. */
+  /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
-  /** Why this service may not start now: a member may still run it, or a new configuration holds it back. */
+  /** Why this service cannot start yet: a member may still be running it, or a new configuration holds it back. */
   readonly doubtAbout: (service: string) => string | undefined;
   readonly apply: (service: string, event: ServiceEvent) => void;
 }
@@ -69,9 +69,9 @@ export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log
 export interface RankOptions {
   /** Node to avoid if any other can take the service. */
   readonly avoid?: NodeId | undefined;
-  /** Services that are kept together with this one would move along, instead of holding it where it is. */
+  /** Assume that the service's keep-together group moves with it, instead of pinning it to its node. */
   readonly withGroup?: boolean;
-  /** Ranks for a live migration: recent failures to migrate count as well. */
+  /** Rank for a live migration, which also takes recent migration failures into account. */
   readonly live?: boolean;
 }
 
@@ -83,24 +83,24 @@ export interface NextTry {
 
 export interface Placement {
   ranks(service: string, options?: RankOptions): readonly NodeRank[];
-  /** Finds a node for what waits for one. `own`: only services have changed since the last look, no node. */
+  /** Places the waiting services. `own` means that only services, and no nodes, have changed since the last call. */
   place(own: boolean): void;
-  /** Call it when the service has changed: the next placement looks at it again. */
+  /** Must be called when the service has changed, so that the next placement reconsiders it. */
   changed(service: string): void;
-  /** Why the service has no node, in words; undefined when it does not wait for one, or one can take it. */
+  /** Why the service has no node. Undefined if it is not waiting for one, or if a node can take it. */
   unplaced(service: string): string | undefined;
   /** Nodes that could take the service if they were not in standby. */
   keptByStandby(service: string): readonly string[];
-  /** Next try of a service that failed wherever it could run; undefined when other things keep it from starting. */
+  /** The next attempt for a service that failed on every possible node. Undefined if something else blocks it. */
   nextTry(service: string): NextTry | undefined;
-  /** Whether the service has no node only for reasons that are about to pass. */
+  /** Whether the service has no node only for transient reasons. */
   isPassing(service: string): boolean;
 }
 
 export function createPlacement(deps: PlacingDeps): Placement {
   const { index, clock, log } = deps;
-  /** Services that no node could take at the last look. */
-  const hopeless = new Set<string>();
+  /** The services that no node could take in the last placement. */
+  const unplaceable = new Set<string>();
 
   function nodeName(id: NodeId): string {
     return nameOfNode(deps.nodes(), id);
@@ -146,7 +146,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return rank({ service, nodes, domains, entry, now: clock.wall(), avoid, way, around });
   }
 
-  /** Why the node can't take the service itself, whatever is kept together with it; undefined when it can. */
+  /** Why the node cannot take the service itself, ignoring its keep-together group. Undefined if it can. */
   function refusal(service: ServiceConfig, node: PlacementNode): NodeRank | undefined {
     const around = (): Surroundings => ({
       objections: objections(relations(), service, node.id),
@@ -157,7 +157,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return only?.eligible === false ? only : undefined;
   }
 
-  /** Objections of services that are kept together with this one, run elsewhere, and could not come along. */
+  /** The objections from services in the same keep-together group that run elsewhere and cannot move with it. */
   function groupObjections(service: ServiceConfig, node: PlacementNode): readonly Objection[] {
     return index()
       .together(service)
@@ -165,7 +165,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
         const entry = index().entry(other.id);
         if (entry === undefined || entry.owner === 0 || entry.owner === node.id) return [];
         const pinned = entry.frozen ? 'it is frozen' : frozenAbove(index(), other.id);
-        const about = `${other.id}, kept together with it: `;
+        const about = `${other.id} (same keep-together group): `;
         if (pinned !== undefined) return [{ kind: 'together', words: about + pinned, passing: false }];
         const refused = refusal(other, node);
         if (refused === undefined) return [];
@@ -179,30 +179,30 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return entry !== undefined && wantsStart(entry);
   }
 
-  /** Whether other services or health checks count; for most services only the domain and the load do. */
+  /** Whether other services or health checks affect the placement. Usually only the domain and the load do. */
   function hasSurroundings(service: ServiceConfig): boolean {
-    const choosy = service.exclusive !== 0 || service.needs.length > 0;
-    return choosy || index().isRelated(service);
+    const hasConstraints = service.exclusive !== 0 || service.needs.length > 0;
+    return hasConstraints || index().isRelated(service);
   }
 
-  /** Why the service can't migrate now. While it is in doubt, it may be stopped on the node to which it would go. */
+  /** Why the service cannot migrate now. While it is in doubt, it could be stopped on the migration's target. */
   function whyNotLive(id: string): string | undefined {
-    if (deps.isChanging(id)) return 'it has to follow the new cluster.xml first';
+    if (deps.isChanging(id)) return 'the new cluster.xml must be applied to the service first';
     return deps.doubtAbout(id);
   }
 
-  /** Why leaving nodes don't take the service. One that is to leave later only restarts what it runs already. */
+  /** Why leaving nodes refuse the service. A node whose leave is postponed only restarts its own services. */
   function leavers(id: string, later: ReadonlySet<NodeId>): ReadonlyMap<NodeId, string> {
     const entry = index().entry(id);
     const here = entry === undefined ? [] : [entry.owner, returnsTo(entry)];
     const others = [...later].filter((node) => !here.includes(node));
     return new Map([
-      ...others.map((node) => [node, 'it is to leave the cluster, as soon as it can'] as const),
+      ...others.map((node) => [node, 'it will leave the cluster as soon as possible'] as const),
       ...[...deps.leaving()].map((node) => [node, 'it is leaving the cluster'] as const),
     ]);
   }
 
-  /** Why a node can't take the service with what that stands on. A node that takes it over needs more than a start. */
+  /** Why a node lacks the service's prerequisites. A move from a live owner has stricter requirements than a start. */
   function whyUnready(service: ServiceConfig): (node: NodeId) => string | undefined {
     if (!deps.needsGroundwork(service)) return () => undefined;
     const owner = index().entry(service.id)?.owner ?? 0;
@@ -219,7 +219,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     if (later.size === 0 || best(found) !== 0 || found.some(({ passing }) => passing)) return found;
     const owner = index().entry(id)?.owner ?? 0;
     const isDown = owner === 0 || deps.leaving().has(owner);
-    return isDown ? ranksWith(id, options, leavers(id, NOBODY)) : found;
+    return isDown ? ranksWith(id, options, leavers(id, NO_NODES)) : found;
   }
 
   function ranksWith(
@@ -254,13 +254,13 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return rankOn(service, nodes, around, options);
   }
 
-  /** End of the pause for a service that does not stay up on the node, wall-clock ms; undefined without a pause. */
+  /** When the restart delay of a flapping service on the node ends, wall-clock ms. Undefined if there is none. */
   function pauseOn(id: string, node: NodeId): Millis | undefined {
     const entry = index().entry(id);
     return entry === undefined ? undefined : pausedUntil(entry, node, clock.wall());
   }
 
-  /** Node on which the service would be restarted in place; 0 when it would not. */
+  /** The node on which the service would be restarted in place, or 0. */
   function backOn(id: string): NodeId {
     const entry = index().entry(id);
     return entry === undefined ? 0 : returnsTo(entry);
@@ -274,7 +274,8 @@ export function createPlacement(deps: PlacingDeps): Placement {
     if (blocked !== undefined) return blocked;
     const found = ranks(id);
     const better = awaited(found);
-    if (better !== undefined) return `a better node is about to be ready: ${explain([better])[0]}`;
+    if (better !== undefined)
+      return `waiting for a better node that is almost ready: ${explain([better])[0]}`;
     if (best(found) !== 0) return undefined;
     const own = service.only === undefined ? found : found.filter(({ node }) => node === service.only);
     return explainTogether(own);
@@ -283,13 +284,13 @@ export function createPlacement(deps: PlacingDeps): Placement {
   return {
     ranks,
     place(own) {
-      if (!own) hopeless.clear();
+      if (!own) unplaceable.clear();
       const waiting = index()
         .waiting()
-        .filter((service) => !hopeless.has(service.id) || index().isRelated(service))
+        .filter((service) => !unplaceable.has(service.id) || index().isRelated(service))
         .filter(({ id }) => deps.doubtAbout(id) === undefined);
       const startsHeldBack = waiting.length === 0 ? undefined : deps.startsBlocked();
-      if (startsHeldBack !== undefined) log.debug({ startsHeldBack }, 'services wait to be started');
+      if (startsHeldBack !== undefined) log.debug({ startsHeldBack }, 'services are waiting to start');
       if (waiting.length === 0) return;
       const onlyInPlace = startsHeldBack !== undefined;
       if (onlyInPlace && deps.startsBlocked(true) !== undefined) return;
@@ -298,16 +299,16 @@ export function createPlacement(deps: PlacingDeps): Placement {
         if (onlyInPlace && !found.some(({ node, eligible }) => eligible && node === backOn(id))) continue;
         const node = onlyInPlace ? backOn(id) : awaited(found) === undefined ? best(found) : 0;
         if (node === 0) {
-          hopeless.add(id);
+          unplaceable.add(id);
           continue;
         }
         if (pauseOn(id, node) !== undefined) continue;
         const reasons = found.find((one) => one.node === node)?.reasons ?? [];
         const choice = choiceOf(found, node);
-        deps.apply(id, { type: 'start', node, why: `chosen: ${reasons.join(', ')}`, choice });
+        deps.apply(id, { type: 'start', node, why: `best node (${reasons.join(', ')})`, choice });
       }
     },
-    changed: (id) => void hopeless.delete(id),
+    changed: (id) => void unplaceable.delete(id),
     unplaced,
     nextTry(id) {
       const tries = ranks(id).flatMap(({ name, retryAt }) =>
@@ -323,5 +324,5 @@ export function createPlacement(deps: PlacingDeps): Placement {
   };
 }
 
-const NOBODY: ReadonlySet<NodeId> = new Set();
+const NO_NODES: ReadonlySet<NodeId> = new Set();
 const ALONE: Surroundings = { objections: [], company: 0, strands: 0 };

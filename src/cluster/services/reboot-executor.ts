@@ -1,7 +1,7 @@
 /**
- * Reboots this node when the ledger tells it to go: checks once more that the directive is meant for it, and that it is
- * empty, before it leaves and has its host rebooted. A directive that it reads late (in another view, or after another
- * start of the daemon) reboots nothing.
+ * Reboots this node when the ledger instructs it to. Before leaving and rebooting the host, it verifies again that the
+ * directive is meant for it and that it is drained. A directive that is read late (in another view, or after a daemon
+ * restart) has no effect.
  */
 
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
@@ -16,20 +16,20 @@ export interface RebootExecutorDeps {
   readonly self: Member;
   readonly config: () => ClusterConfig;
   readonly membership: () => Pick<Membership, 'agreement' | 'stallCheck'>;
-  /** Whether this node leaves already, for another reason. */
+  /** Whether this node is already leaving for another reason. */
   readonly leaving: () => boolean;
-  /** Leaves and has the host rebooted, or says later that it stays; absent where nobody can. */
+  /** Leaves the cluster and reboots the host, or later reports that it stays. Absent if reboots are unsupported. */
   readonly reboot: (() => void) | undefined;
-  /** Tells the others why this host is not rebooted. Never rejects; resolves when it is recorded, or can't be. */
+  /** Records why this host is not rebooted. Resolves when that has succeeded or failed. Never rejects. */
   readonly refuse: (why: string) => Promise<void>;
 }
 
 export interface RebootExecutor {
-  /** Call it when the ledger has changed. */
+  /** Must be called after each ledger change. */
   follow(): void;
-  /** Why a node that leaves for its reboot has to stay after all: it was told in a view that is over. */
+  /** Why a node that is leaving to reboot must stay after all: its instruction came from a view that has ended. */
   recalled(): string | undefined;
-  /** Call it when the node did not leave: it may be told to go again. */
+  /** Must be called if the node did not leave, so that it can be instructed again. */
   stays(): void;
 }
 
@@ -37,40 +37,40 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
   const { self } = deps;
   let going = false;
 
-  function isTold(): boolean {
+  function isInstructed(): boolean {
     const { agreement } = deps.membership();
     const reboot = rebootNow(ledgerInForce(agreement), self, agreement.activeView?.epoch);
-    // What needs a reset can't be shut down: another member fences it.
+    // A host that needs a reset cannot shut down, so another member fences it.
     return reboot !== undefined && reboot.reset === undefined;
   }
 
   function objection(): string | undefined {
-    if (deps.reboot === undefined) return 'picketd cannot reboot its host there';
-    if (deps.leaving()) return 'it is leaving the cluster already';
+    if (deps.reboot === undefined) return 'picketd cannot reboot that host';
+    if (deps.leaving()) return 'it is already leaving the cluster';
     const { ledger } = deps.membership().agreement;
     const here = deps.config().services.find(({ id, only }) => {
       const entry = serviceEntry(ledger, id);
       return only !== self.id && entry !== undefined && mayRunOn(entry).includes(self.id);
     });
-    return here === undefined ? undefined : `${here.id} may still run there`;
+    return here === undefined ? undefined : `${here.id} may still be running on it`;
   }
 
   async function go(): Promise<void> {
-    // This node may have stood still since: then the view may be over, and the directive with it.
+    // This node may have stalled, in which case the view and the instruction may have ended.
     await deps.membership().stallCheck.confirmed();
-    const why = isTold() ? objection() : undefined;
-    if (isTold() && why === undefined) return deps.reboot?.();
+    const why = isInstructed() ? objection() : undefined;
+    if (isInstructed() && why === undefined) return deps.reboot?.();
     if (why !== undefined) await deps.refuse(why);
     going = false;
   }
 
   return {
     follow() {
-      if (going || !isTold()) return;
+      if (going || !isInstructed()) return;
       going = true;
       void go();
     },
-    recalled: () => (going && !isTold() ? 'the view changed before it had left' : undefined),
+    recalled: () => (going && !isInstructed() ? 'the view changed before it had left' : undefined),
     stays() {
       going = false;
     },

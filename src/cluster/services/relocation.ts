@@ -1,7 +1,7 @@
 /**
- * Moves running services, as coordinator: off nodes that leave or fail their health checks, out of each other's way,
- * and back to a better node that has come; withdraws those whose base stops. Services that can migrate do so live;
- * every other move is a stop and a start elsewhere.
+ * Moves running services, on the coordinator: off leaving or unhealthy nodes, away from conflicting services, and back
+ * to a preferred node that has joined. Also withdraws services whose dependency is stopping. Services migrate live if
+ * they can. Any other move is a stop followed by a start on another node.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -30,13 +30,13 @@ import type { NodeFacts, RankOptions } from './placer.ts';
 
 export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly index: () => ServiceIndex;
-  /** Why no service may start now: then nothing moves that could stay. */
+  /** Why starts are blocked, if they are. Optional moves are then postponed. */
   readonly startsBlocked: () => string | undefined;
-  /** A member that may be dead already, in words: a service that is stopped now may find no node. */
+  /** Describes a member that may already be dead, in which case a service stopped now might find no node. */
   readonly missed: () => string | undefined;
   /** Since when each node has been a member, wall-clock ms. */
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
-  /** Since when the node passes all checks that the service needs, wall-clock ms. */
+  /** Since when the node has passed all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
@@ -44,22 +44,22 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
 }
 
 export interface Relocation {
-  /** Makes urgent moves: off leaving nodes, off nodes that became unhealthy, and of services whose base stops. */
+  /** Makes the urgent moves: off leaving or unhealthy nodes, and for services whose dependency is stopping. */
   atOnce(): void;
   /** Makes the moves that can wait: one at a time, and none while any service is in transition. */
   inPeace(): void;
-  /** Next time (wall-clock ms) at which anything is due by time alone. `placedAt`: the last placement. */
+  /** The next time (wall-clock ms) at which a timer is due. `placedAt` is the time of the last placement. */
   next(placedAt: Millis): Millis | undefined;
-  /** Running services that go where this one goes. */
+  /** The running services that move together with this one. */
   companions(service: string): readonly string[];
   /**
-   * Moves a running service with all that is kept together with it, live where it can. False when it stays, as no node
-   * can take it that way; with `must` it is stopped then, and waits for a node.
+   * Moves a running service and its keep-together group, live if possible. Returns false if no node can take it that
+   * way. With `must`, the service is then stopped instead and waits for a node.
    */
   move(service: string, move: Move): boolean;
   /** Ranks of the nodes for such a move. */
   moveRanks(service: string): readonly NodeRank[];
-  /** Guests on leaving nodes that wait for another node to take them live. */
+  /** The guests on leaving nodes that are waiting for a live migration target. */
   waits(): readonly Condition[];
 }
 
@@ -73,9 +73,9 @@ export interface Move {
 /** Obstacles that move a running service off its node when another node can take it. */
 const CONFLICTS: ReadonlySet<Obstacle | undefined> = new Set(['only', 'exclusive', 'apart', 'together']);
 
-/** How long a guest on a leaving node waits for one that can take it live, before it is stopped. */
-const LEAVE_PATIENCE_MS: Millis = 30_000;
-/** A member that was missed is heard again, or lost, soon. */
+/** How long a guest on a leaving node waits for a live migration target before it is stopped. */
+const LEAVE_TIMEOUT_MS: Millis = 30_000;
+/** A short delay, because a late member soon either responds or is declared lost. */
 const MISSED_AGAIN_MS: Millis = 1_000;
 
 export function createRelocation(deps: MovingDeps): Relocation {
@@ -88,13 +88,13 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return entry?.state === 'started' && !entry.frozen && deps.members.has(entry.owner);
   }
 
-  /** Whether the service runs, and no frozen service above it would hold up its stop. */
+  /** Whether the service is running, and no frozen dependent would block its stop. */
   function canMove(service: ServiceConfig): boolean {
     return runs(index().entry(service.id)) && frozenAbove(index(), service.id) === undefined;
   }
 
-  /** Withdraws the services whose base goes down, until none is left: others may depend on those in turn. */
-  function makeWay(): void {
+  /** Withdraws the services whose dependency is stopping. It repeats, because they may have dependents of their own. */
+  function withdrawDependents(): void {
     let again = true;
     while (again) {
       again = false;
@@ -108,8 +108,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
     }
   }
 
-  function patienceLeft(since: Millis): Millis {
-    return since + LEAVE_PATIENCE_MS - deps.clock.now();
+  function timeLeft(since: Millis): Millis {
+    return since + LEAVE_TIMEOUT_MS - deps.clock.now();
   }
 
   /** Whether another node may be able to take the service live in a moment. */
@@ -129,10 +129,10 @@ export function createRelocation(deps: MovingDeps): Relocation {
     for (const node of deps.leaving()) {
       const there = index().on(node);
       const others = there.filter(({ instanceOf }) => instanceOf === undefined);
-      // Instances that every node has go last, when nothing is left that may use them.
+      // Per-node instances stop last, when no service that may use them is left.
       const going = others.length > 0 ? others : there;
       const why = `${deps.nodeName(node)} is leaving the cluster`;
-      // A service that is being restarted would start again there, while what it depends on already stops.
+      // A restarting service would otherwise start again on that node while its dependencies are stopping.
       for (const { id } of there) {
         const entry = index().entry(id);
         const stops = entry?.state === 'stopping' || entry?.state === 'recovering';
@@ -141,17 +141,17 @@ export function createRelocation(deps: MovingDeps): Relocation {
       for (const { id } of stopWaves(going).flat()) {
         if (index().entry(id)?.state !== 'started') continue;
         const service = index().find(id);
-        if (service === undefined || !goesLive(service)) apply(id, { type: 'relocate', target: 0, why });
+        if (service === undefined || !canMigrate(service)) apply(id, { type: 'relocate', target: 0, why });
         else if (!move(id, { why })) {
           const since = blocked.get(id) ?? deps.clock.now();
           blocked.set(id, since);
-          if (!isPassing(id) || patienceLeft(since) <= 0) move(id, { why, must: true });
+          if (!isPassing(id) || timeLeft(since) <= 0) move(id, { why, must: true });
         }
       }
     }
   }
 
-  function moveUnwell(): void {
+  function moveFromUnhealthy(): void {
     const { unhealthy } = deps;
     if (movesBlocked() !== undefined) return;
     for (const service of index().services) {
@@ -159,18 +159,18 @@ export function createRelocation(deps: MovingDeps): Relocation {
       if (!runs(entry) || !canMove(service)) continue;
       const found = service.needs
         .map((check) => unhealthy(entry.owner, check))
-        .find((word) => word?.known === true);
+        .find((finding) => finding?.known === true);
       if (found !== undefined) move(service.id, { why: `${deps.nodeName(entry.owner)}: ${found.words}` });
     }
   }
 
-  function goesLive(service: ServiceConfig): boolean {
+  function canMigrate(service: ServiceConfig): boolean {
     return deps.migratable(service).can;
   }
 
   function moveRanks(id: string): readonly NodeRank[] {
     const service = index().find(id);
-    const live = service !== undefined && goesLive(service);
+    const live = service !== undefined && canMigrate(service);
     return deps.ranks(id, { withGroup: true, live });
   }
 
@@ -181,15 +181,15 @@ export function createRelocation(deps: MovingDeps): Relocation {
     const ranks = moveRanks(id).filter(({ node, eligible }) => eligible && node !== from);
     const to = target === 0 ? ranks[0]?.node : ranks.find(({ node }) => node === target)?.node;
     const group = [id, ...companions(id)];
-    // A service that can't migrate gets its node when it has stopped.
-    const live = goesLive(service) && to !== undefined && deps.startsBlocked() === undefined;
-    if (!must && (to === undefined || (goesLive(service) && !live))) return false;
+    // A service that cannot migrate is placed after it has stopped.
+    const live = canMigrate(service) && to !== undefined && deps.startsBlocked() === undefined;
+    if (!must && (to === undefined || (canMigrate(service) && !live))) return false;
     for (const each of group) {
       const one = index().find(each);
-      const words = each === id ? why : `${why} (kept together with ${id})`;
-      if (live && one !== undefined && goesLive(one))
-        apply(each, { type: 'migrate', target: to, why: words });
-      else apply(each, { type: 'relocate', target: live ? to : target, why: words });
+      const reason = each === id ? why : `${why} (kept together with ${id})`;
+      if (live && one !== undefined && canMigrate(one))
+        apply(each, { type: 'migrate', target: to, why: reason });
+      else apply(each, { type: 'relocate', target: live ? to : target, why: reason });
     }
     return true;
   }
@@ -207,7 +207,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return grouped || isExclusive(service) || index().exclusive(node).length > 0;
   }
 
-  /** Moves a service in conflict with others after a config change or a start by hand: the one that starts later. */
+  /** Resolves a conflict caused by a configuration change or a manual start, by moving the service that starts later. */
   function resolveConflict(): boolean {
     for (const service of index().services.toSorted((a, b) => index().compare(b, a))) {
       const entry = index().entry(service.id);
@@ -215,16 +215,16 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const ranks = deps.ranks(service.id);
       const here = ranks.find(({ node }) => node === entry.owner);
       if (here === undefined || !CONFLICTS.has(here.obstacle) || best(ranks) === 0) continue;
-      const why = `may not stay on ${here.name}: ${here.reasons[0]}`;
-      if (goesLive(service) && move(service.id, { why })) return true;
-      if (goesLive(service)) continue;
+      const why = `cannot stay on ${here.name}: ${here.reasons[0]}`;
+      if (canMigrate(service) && move(service.id, { why })) return true;
+      if (canMigrate(service)) continue;
       apply(service.id, { type: 'relocate', target: 0, why });
       return true;
     }
     return false;
   }
 
-  /** Moves a group when one of it waits and can't start where the others run: all of them go where it can. */
+  /** If a waiting service cannot start where its group runs, moves the whole group to a node where it can. */
   function gatherElsewhere(): boolean {
     for (const service of index().waiting()) {
       const others = companions(service.id);
@@ -232,7 +232,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const [target] = deps.ranks(service.id, { withGroup: true });
       if (target?.eligible !== true || target.lastResort) continue;
       for (const other of others) {
-        const why = `kept together with ${service.id}, which can't be where it is`;
+        const why = `kept together with ${service.id}, which cannot run on the current node`;
         apply(other, { type: 'relocate', target: 0, why });
       }
       return true;
@@ -252,8 +252,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
   }
 
   /**
-   * Whether another service of the group would draw this one back, again and again for ever: one that can't come along,
-   * as it has failed, or an earlier one that prefers `from`.
+   * Whether another service of the group would pull this one back in an endless loop. That is either a failed service,
+   * which cannot move, or an earlier service that prefers `from`.
    */
   function isHeldBack(service: ServiceConfig, from: NodeId, to: NodeId): boolean {
     const { domains } = deps.config();
@@ -273,12 +273,12 @@ export function createRelocation(deps: MovingDeps): Relocation {
       service,
       domains: config().domains,
       entry,
-      // Computed only when needed: most services stay where they are for simpler reasons.
+      // This is computed lazily, because most services stay where they are for simpler reasons.
       get ranks() {
         return moveRanks(service.id);
       },
       get live() {
-        return goesLive(service);
+        return canMigrate(service);
       },
       memberSince:
         service.needs.length === 0
@@ -288,7 +288,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     };
   }
 
-  function isPeaceful(): boolean {
+  function isIdle(): boolean {
     return index().services.every(({ id }) => {
       const entry = index().entry(id);
       return entry === undefined || !isOnItsWay(entry);
@@ -298,13 +298,13 @@ export function createRelocation(deps: MovingDeps): Relocation {
   return {
     atOnce() {
       moveFromLeaving();
-      moveUnwell();
-      makeWay();
+      moveFromUnhealthy();
+      withdrawDependents();
     },
     inPeace() {
-      if (movesBlocked() !== undefined || !isPeaceful()) return;
+      if (movesBlocked() !== undefined || !isIdle()) return;
       if (!resolveConflict() && !gatherElsewhere()) failBack();
-      makeWay();
+      withdrawDependents();
     },
     next(placedAt) {
       const now = deps.clock.wall();
@@ -323,7 +323,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
           ...(retry !== undefined ? [retry] : []),
         ];
       });
-      const left = [...blocked.values()].map(patienceLeft).filter((ms) => ms > 0);
+      const left = [...blocked.values()].map(timeLeft).filter((ms) => ms > 0);
       const again = deps.missed() === undefined ? [] : [now + MISSED_AGAIN_MS];
       const all = [...due, ...left.map((ms) => now + ms), ...again];
       return all.length === 0 ? undefined : Math.min(...all);
@@ -333,9 +333,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
     moveRanks,
     waits: () =>
       [...blocked].map(([id, began]) => {
-        const until = deps.clock.wall() + patienceLeft(began);
+        const until = deps.clock.wall() + timeLeft(began);
         const node = deps.nodeName(index().entry(id)?.owner ?? 0);
-        return condition('migration.no-target', { id, node, since: until - LEAVE_PATIENCE_MS, until });
+        return condition('migration.no-target', { id, node, since: until - LEAVE_TIMEOUT_MS, until });
       }),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Has a host reset that nothing else mends, once it is empty: another member fences it, as no host can end what its own
- * kernel holds. The directive `reboot:ID` says so (directive-records.ts); one that is read late resets nobody.
+ * Resets a drained host that cannot recover in any other way. Another member fences it, because a host cannot release
+ * what its own kernel holds. The trigger is the `reboot:ID` directive (directive-records.ts), unless it is read late.
  */
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
@@ -13,21 +13,21 @@ export interface ResetExecutorDeps {
   readonly self: { readonly id: NodeId };
   readonly config: () => ClusterConfig;
   readonly membership: () => Pick<Membership, 'agreement' | 'stallCheck'>;
-  /** An operator's fence command, with the cluster's own reason. */
+  /** Runs the operator's fence command, with a reason supplied by the cluster. */
   readonly fence: (command: FenceCommand) => Promise<CommandResult>;
-  /** Tells the coordinator why the node is not reset. Never rejects. */
+  /** Reports to the coordinator why the node is not reset. Never rejects. */
   readonly refuse: (node: NodeConfig, target: Incarnation, why: string) => Promise<void>;
 }
 
 export interface ResetExecutor {
-  /** Call it when the ledger has changed. */
+  /** Must be called after each ledger change. */
   follow(): void;
 }
 
 export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
   const busy = new Set<NodeId>();
 
-  /** Reason and target of the reset that this member carries out now. */
+  /** The reason and target of a reset that this member must execute now. */
   function due({ id }: NodeConfig): { readonly why: string; readonly target: Incarnation } | undefined {
     const { agreement } = deps.membership();
     const { epoch, members } = agreement.activeView ?? { epoch: undefined, members: [] };
@@ -35,8 +35,8 @@ export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
     const { reset: why, target } = (member && rebootNow(ledgerInForce(agreement), member, epoch)) ?? {};
     if (why === undefined || target === undefined) return undefined;
     const others = members.map((one) => one.id).filter((other) => other !== id);
-    const shooter = epoch?.proposer === id ? Math.min(...others) : epoch?.proposer;
-    return shooter === deps.self.id ? { why, target } : undefined;
+    const fencer = epoch?.proposer === id ? Math.min(...others) : epoch?.proposer;
+    return fencer === deps.self.id ? { why, target } : undefined;
   }
 
   async function reset(node: NodeConfig): Promise<void> {

@@ -1,4 +1,4 @@
-/** Asks, on the host that it is about, for the reset that alone mends it: once in each view, and until somebody can carry it out. */
+/** Requests a reset of this host when nothing else can repair it. Asks once per view, and retries until accepted. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { directive, rebootKey } from '#src/cluster/ledger/directive-records.ts';
@@ -10,41 +10,44 @@ import type { Epoch, NodeId } from '#src/membership/types.ts';
 export interface ResetRequestDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly self: { readonly id: NodeId };
   readonly membership: () => Pick<Membership, 'agreement'>;
-  /** Has the coordinator record that this host is to be reset. Never rejects. */
+  /** Asks the coordinator to record that this host must be reset. Never rejects. */
   readonly ask: (why: string) => Promise<CommandResult>;
 }
 
 export interface ResetRequest {
-  /** Only a reset mends this host. The first reason counts. */
+  /** Reports that this host needs a reset. The first reason is kept. */
   needed(why: string): void;
-  /** Call it when the ledger or the view has changed. */
+  /** Must be called when the ledger or the view has changed. */
   follow(): void;
 }
 
-const AGAIN_MS: Millis = 60_000;
+const RETRY_MS: Millis = 60_000;
 
 export function createResetRequest({ self, membership, ask, clock, log }: ResetRequestDeps): ResetRequest {
   let reason: string | undefined;
-  /** View in which that was asked last. */
+  /** The view of the last request. */
   let asked: Epoch | undefined;
   let isRecorded = false;
 
-  /** An operator has called it off: `picket online`. */
-  function isCalledOff(): boolean {
+  /** Whether an operator has canceled the reset with `picket online`. */
+  function isCanceled(): boolean {
     return isRecorded && directive(membership().agreement.ledger, rebootKey(self.id)) === undefined;
   }
 
   async function request(why: string): Promise<void> {
     const epoch = membership().agreement.activeView?.epoch;
-    if (epoch === undefined || sameEpoch(asked, epoch) || isCalledOff()) return;
+    if (epoch === undefined || sameEpoch(asked, epoch) || isCanceled()) return;
     asked = epoch;
     const { code, message } = await ask(why);
     if (code === 'SUCCESS') {
       isRecorded = true;
       return;
     }
-    log.warn({ reason: why, against: message }, 'this host needs a reset, and does not get it yet');
-    clock.after(AGAIN_MS, () => {
+    log.warn(
+      { reason: why, against: message },
+      'this host needs a reset, but the request has not been accepted yet',
+    );
+    clock.after(RETRY_MS, () => {
       if (sameEpoch(asked, epoch)) asked = undefined;
       void request(why);
     });

@@ -1,6 +1,6 @@
 /**
- * Progress of live migrations, for status: the source node tells it to all others, twice a second at most, and nobody
- * stores it. Whether a service migrates at all is in the ledger.
+ * Tracks the progress of live migrations for status. The source broadcasts it at most twice per second, and it is never
+ * stored. The ledger records only that a service is migrating.
  */
 
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
@@ -18,17 +18,17 @@ export interface RunningMigrationsDeps {
 }
 
 export interface RunningMigrations {
-  /** Takes the progress that the agent here reports. */
+  /** Handles a progress report from the local agent. */
   progress(service: string, progress: MigrationProgress): void;
-  /** Takes the progress that another node reports. */
+  /** Handles a progress report from another node. */
   told(key: string, text: string): void;
-  /** Progress of a service that migrates since then (wall-clock ms); undefined while nothing is known. */
+  /** The progress of a migration that began at `since` (wall-clock ms). Undefined until the first report. */
   of(service: string, since: Millis): MigrationProgressStatus | undefined;
 }
 
 const KEY = 'journey:';
-/** Pause between two reports about one migration. */
-const TELL_EVERY_MS: Millis = 500;
+/** The minimum interval between two reports about one migration. */
+const REPORT_INTERVAL_MS: Millis = 500;
 
 export function isProgressKey(key: string): boolean {
   return key.startsWith(KEY);
@@ -43,7 +43,7 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
     progress(service, { percent, words }) {
       known.set(service, { percent: percent ?? null, words, at: clock.wall() });
       const last = spreadAt.get(service);
-      if (last !== undefined && clock.now() - last < TELL_EVERY_MS) return;
+      if (last !== undefined && clock.now() - last < REPORT_INTERVAL_MS) return;
       spreadAt.set(service, clock.now());
       spread({ service: `${KEY}${service}`, reason: JSON.stringify({ percent: percent ?? null, words }) });
     },
@@ -60,7 +60,7 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
   };
 }
 
-/** Wait for a service that migrates, for status; undefined when it does not. `longest`: time limit of the migration. */
+/** The wait that status shows for a migrating service, if it is migrating. `longest` is the migration's time limit. */
 export function migrationWait(
   id: string,
   { state, owner, migration, since }: ServiceEntry,
@@ -69,19 +69,19 @@ export function migrationWait(
   nodeName: (id: number) => string,
 ): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
-  const { percent = null, words: said = '' } = progress ?? {};
-  const far = [percent === null ? '' : `${Math.floor(percent)} %`, said].filter((part) => part !== '');
+  const { percent = null, words: detail = '' } = progress ?? {};
+  const details = [percent === null ? '' : `${Math.floor(percent)} %`, detail].filter((part) => part !== '');
   return condition('migration.running', {
     service: id,
     from: nodeName(owner),
     to: nodeName(migration.to),
-    progress: far.join(', '),
+    progress: details.join(', '),
     since,
     until: longest === undefined ? null : since + longest,
   });
 }
 
-/** Node as agents need it for a migration there; undefined when cluster.xml has no such node. */
+/** Describes a migration target for the agents. Undefined if the node is not in cluster.xml. */
 export function migrationTarget({ nodes }: ClusterConfig, id: number): MigrationTarget | undefined {
   const node = nodes.find((one) => one.id === id);
   return node && { nodeName: node.name, addresses: node.addresses.map(({ ip }) => ip) };
@@ -90,8 +90,8 @@ export function migrationTarget({ nodes }: ClusterConfig, id: number): Migration
 function readProgress(text: string): MigrationProgressStatus | undefined {
   try {
     const { percent, words } = JSON.parse(text) as MigrationProgressStatus;
-    const isSound = (percent === null || typeof percent === 'number') && typeof words === 'string';
-    return isSound ? { percent, words } : undefined;
+    const isValid = (percent === null || typeof percent === 'number') && typeof words === 'string';
+    return isValid ? { percent, words } : undefined;
   } catch {
     return undefined;
   }

@@ -74,7 +74,7 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
       const count = Math.max(deps.services().length, 1);
       await pause(clock, Math.max(ROUND_MS / count, SHORTEST_PAUSE_MS), stopped.signal);
       const service = deps.services()[turn % count];
-      // A few probes that hang do not hold up the others, and many do not pile up.
+      // A few hung probes do not block the rest, and the limit keeps them from piling up.
       if (service === undefined || inProgress.has(service.id) || inProgress.size >= MAX_PARALLEL) continue;
       inProgress.add(service.id);
       void check(service).finally(() => inProgress.delete(service.id));
