@@ -1,4 +1,4 @@
-/** `<action name="status" depth="*" interval="30" timeout="10"/>`: other timing than the agent's own. */
+/** `<action name="status" depth="*" interval="30" timeout="10"/>`: overrides the agent's default timing. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { oneOf } from './attribute-values.ts';
@@ -17,7 +17,7 @@ export function readActions(
   return elements.flatMap((element) => readAction(element, `${label}, <action>`, problems));
 }
 
-/** Timing given where a resource is used replaces that of its definition, action by action. */
+/** Timing set where a resource is used overrides the timing in its definition, action by action. */
 export function mergeActions(
   defined: readonly ActionOverride[],
   used: readonly ActionOverride[],
@@ -35,7 +35,7 @@ function readAction(element: XmlElement, label: string, problems: Problems): rea
   const everyDepth = (attributes.text('depth') ?? '*') === '*';
   const depth = everyDepth ? '*' : attributes.integer('depth', 0);
   const interval = attributes.duration('interval', undefined);
-  // A timeout of 0 means the agent's own; in rgmanager it meant no deadline.
+  // A timeout of 0 selects the agent's default. In rgmanager it meant no timeout.
   const timeout = attributes.duration('timeout', undefined) || undefined;
   attributes.finish();
   expectNoChildren(element, problems);
@@ -43,7 +43,7 @@ function readAction(element: XmlElement, label: string, problems: Problems): rea
   return [{ name: name === 'status' ? 'monitor' : name, depth, interval, timeout }];
 }
 
-/** The name of an action; undefined for one that is missing, unknown or never called, which is reported. */
+/** Reports an action name that is missing, unknown or never called, and returns undefined for it. */
 function readName(attributes: Attributes): string | undefined {
   const name = attributes.required('name')?.toLowerCase();
   if (name === undefined || CALLED_ACTIONS.some((action) => action === name)) return name;

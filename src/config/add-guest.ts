@@ -1,24 +1,24 @@
-/** Writes a guest into the text of a cluster.xml; comments, order and form of all else stay as they are. Pure. */
+/** Adds a guest to the text of a cluster.xml, preserving its comments, order and formatting. */
 import { type EditedText, editCluster, insertion } from '#src/config/xml/edit.ts';
 
 export interface NewGuest {
   readonly name: string;
   readonly domain: string | undefined;
-  /** DRBD resources that hold the guest's disks: with any, the guest is written into a service with them. */
+  /** DRBD resources that hold the guest's disks. If there are any, the guest is placed in a service with them. */
   readonly drbd: readonly string[];
   /** Other attributes of the `<vm>`. */
   readonly attributes?: Readonly<Record<string, string>>;
 }
 
 /**
- * The text with the guest and the next config_version. Returns the problem when the text has no place for the guest: no
- * `<cluster config_version>`, or no well-formed XML.
+ * Returns the text with the guest added and config_version incremented. Returns a problem if the text has no
+ * `<cluster config_version>` or is not well-formed XML.
  */
 export function addGuest(text: string, guest: NewGuest): EditedText | { readonly problem: string } {
   return addToRm(text, element(guest));
 }
 
-/** The text with the lines of a service behind the last service or guest of `<rm>`, and the next config_version. */
+/** Inserts a service after the last service or guest in `<rm>`, and increments config_version. */
 export function addToRm(text: string, lines: readonly string[]): EditedText | { readonly problem: string } {
   return editCluster(text, (body, places) => {
     const insert = insertion(body, places, 'rm', ['service', 'vm'], lines);

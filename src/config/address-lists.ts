@@ -1,6 +1,6 @@
 /**
- * `addresses="node1=10.0.0.1 node2=10.0.0.2"` of `<heartbeat>` and `<link>`: the addresses of all nodes in one line. A
- * cluster.conf of cman lacks nothing else, so its `<clusternode>` elements can stay as they are.
+ * `addresses="node1=10.0.0.1 node2=10.0.0.2"` on `<heartbeat>` and `<link>` lists all node addresses on one line. They
+ * are all that a cman cluster.conf lacks, so its `<clusternode>` elements can stay unchanged.
  */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -13,14 +13,13 @@ import { suggestion } from './suggest.ts';
 
 export interface ListedAddress {
   readonly node: string;
-  /** Undefined stands for the only link. */
+  /** Undefined if there is only one link. */
   readonly link: string | undefined;
   readonly ip: string;
   readonly at: Position;
   readonly path: string;
 }
 
-/** `heartbeat`: the element, when there is one. */
 export function readAddressLists(
   heartbeat: XmlElement | undefined,
   problems: Problems,
@@ -30,7 +29,7 @@ export function readAddressLists(
   const own = readList(heartbeat, '<heartbeat>', undefined, problems);
   if (own.length > 0 && links.length > 0) {
     const at = heartbeat.attributes.get('addresses')?.at ?? heartbeat.at;
-    const message = '<heartbeat>: addresses does not say which link it is for';
+    const message = '<heartbeat>: addresses is ambiguous when links are defined';
     problems.error({ at, path: heartbeat.path }, message, 'move it to a <link>');
     return [];
   }
@@ -52,25 +51,29 @@ function readList(
   const attribute = element.attributes.get('addresses');
   if (attribute === undefined) return [];
   const place: Place = { at: attribute.at, path: element.path };
-  return wordsOf(attribute.value).flatMap((word) => {
-    const equals = word.indexOf('=');
-    const node = word.slice(0, Math.max(equals, 0));
-    const text = word.slice(equals + 1);
+  return wordsOf(attribute.value).flatMap((entry) => {
+    const equals = entry.indexOf('=');
+    const node = entry.slice(0, Math.max(equals, 0));
+    const text = entry.slice(equals + 1);
     const ip = canonicalIp(text);
     const why = ip === undefined ? undefined : unusableIp(ip);
     if (node === '') {
-      problems.error(place, `${label}: addresses must be NODE=IP each, not "${word}"`, 'e.g. node1=10.0.0.1');
+      problems.error(
+        place,
+        `${label}: each entry in addresses must be NODE=IP, not "${entry}"`,
+        'e.g. node1=10.0.0.1',
+      );
     } else if (ip === undefined) {
       const message = `${label}: "${text}" of node "${node}" is not an IP address`;
-      problems.error(place, message, 'names are not looked up');
+      problems.error(place, message, 'host names are not resolved');
     } else if (why !== undefined) {
-      problems.error(place, `${label}: node "${node}" can't have the address ${text}: ${why}`);
+      problems.error(place, `${label}: node "${node}" cannot use the address ${text}: ${why}`);
     } else return [{ node, link, ip, at: attribute.at, path: element.path }];
     return [];
   });
 }
 
-/** Reports addresses of nodes that the file does not have. */
+/** Reports addresses listed for nodes that are not defined in the file. */
 export function reportStrangers(
   listed: readonly ListedAddress[],
   nodes: readonly string[],
@@ -78,6 +81,6 @@ export function reportStrangers(
 ): void {
   for (const { node, at, path } of listed) {
     if (nodes.some((name) => isSameNode(name, node))) continue;
-    problems.error({ at, path }, `addresses: there is no node "${node}"`, suggestion(node, nodes));
+    problems.error({ at, path }, `addresses: unknown node "${node}"`, suggestion(node, nodes));
   }
 }

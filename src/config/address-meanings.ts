@@ -1,6 +1,6 @@
 /**
- * An address has one meaning in a file: a service that takes the address of a node, of a fence device, of the witness
- * or of a ping target cuts that off wherever it starts. And the addresses of one link must reach each other.
+ * Checks that each address has only one use. A service that takes the address of a node, fence device, witness or ping
+ * target makes it unreachable from the node where the service starts. Addresses on one link must also reach each other.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
@@ -15,17 +15,17 @@ export interface AddressInput {
   readonly config: Pick<ClusterConfig, 'nodes' | 'services'>;
   readonly uses: readonly DeviceUse[];
   readonly agents: AgentRegistry;
-  /** Reports a problem: an error in a new file, a warning in one that is in force. */
+  /** Reports an error for a new file, and a warning for the active one. */
   readonly report: Problems['error'];
 }
 
-/** The use of an address (a node's, a fence device's, ...) and the place in the file that states it. */
+/** What an address is used for, and where the file defines it. */
 interface Meaning extends Place {
   /** `the address of node "n2" on link "a"` */
   readonly words: string;
 }
 
-/** Attributes in which fence agents take the address of their device. */
+/** Fence agent attributes that hold the device address. */
 const DEVICE_ADDRESS = ['ip', 'ipaddr', 'address', 'host', 'hostname'];
 
 export function checkAddresses(input: AddressInput): void {
@@ -40,16 +40,12 @@ export function checkAddresses(input: AddressInput): void {
     const meaning = ip === undefined ? undefined : taken.get(ip);
     // An address that is defined but used by no service is never set up on a node.
     if (ip === undefined || meaning === undefined || !used.has(ip) || isLoopback(ip)) continue;
-    const message = `${ip} can't be the address of a service: it is ${meaning.words} in line ${meaning.at.line}`;
-    input.report(
-      { at: attribute.at, path: element.path },
-      message,
-      'a service needs one that nothing else has',
-    );
+    const message = `${ip} cannot be a service address: it is ${meaning.words} on line ${meaning.at.line}`;
+    input.report({ at: attribute.at, path: element.path }, message, 'give the service an unused address');
   }
 }
 
-/** An address in its one spelling, without prefix length or zone. IPv4 that is written as IPv6 becomes IPv4. */
+/** Returns the canonical address without prefix length or zone. IPv4-mapped IPv6 addresses become IPv4. */
 function plainIp(text: string): string | undefined {
   const ip = canonicalIp(text.trim().replace(/[/%].*$/, ''));
   const mapped = /^::ffff:([0-9a-f]{1,4}):([0-9a-f]{1,4})$/.exec(ip ?? '');
@@ -62,13 +58,13 @@ export function isLoopback(ip: string): boolean {
   return ip.startsWith('127.') || ip === '::1';
 }
 
-/** Whether that node shares this host, as in a demonstration: what the host answers says nothing of the node then. */
+/** Whether the node shares this host, as in a demo. A reply from the host then proves nothing about the node. */
 export function isOnThisHost(id: number, { nodes }: Pick<ClusterConfig, 'nodes'>): boolean {
   const addresses = nodes.find((node) => node.id === id)?.addresses ?? [];
   return addresses.every(({ ip }) => isLoopback(ip));
 }
 
-/** Reports the first two nodes whose addresses on a link can't reach each other. */
+/** Reports the first two nodes whose addresses on a link cannot reach each other. */
 function checkLinks({ cluster, config, report }: AddressInput): void {
   const links = new Set(config.nodes.flatMap(({ addresses }) => addresses.map(({ link }) => link)));
   for (const link of links) {
@@ -84,20 +80,20 @@ function checkLinks({ cluster, config, report }: AddressInput): void {
       const place = placeOfNode(cluster, local.ip, local.name);
       const line = placeOfNode(cluster, distant.ip, distant.name).at.line;
       const message =
-        `link "${link}": ${local.ip} of node "${local.name}" is reached from that host alone, ` +
-        `unlike ${distant.ip} of node "${distant.name}" in line ${line}`;
+        `link "${link}": ${local.ip} of node "${local.name}" is a loopback address, ` +
+        `unlike ${distant.ip} of node "${distant.name}" on line ${line}`;
       report(
         place,
         message,
-        'give the address that the other nodes reach; /etc/hosts may say 127.0.1.1 for it',
+        'use an address that the other nodes can reach; /etc/hosts may map the host name to 127.0.1.1',
       );
     } else if (first !== undefined && other !== undefined) {
       const place = placeOfNode(cluster, other.ip, other.name);
       const line = placeOfNode(cluster, first.ip, first.name).at.line;
       const message =
         `link "${link}": ${other.ip} of node "${other.name}" and ${first.ip} of node "${first.name}" ` +
-        `in line ${line} can't reach each other`;
-      report(place, message, 'on one link all nodes have IPv4 addresses, or all IPv6');
+        `on line ${line} cannot reach each other`;
+      report(place, message, 'use either IPv4 or IPv6 for all nodes on a link');
     }
   }
 }
@@ -112,7 +108,7 @@ function nodeMeanings({ cluster, config }: AddressInput): ReadonlyMap<string, Me
   return new Map(all);
 }
 
-/** Where the file gives a node its address: in its element, or in a list of `<heartbeat>`. */
+/** Finds where a node's address is defined: in the node's element, or in an address list in `<heartbeat>`. */
 export function placeOfNode(cluster: XmlElement, ip: string, node: string): Place {
   const inside = (name: string): readonly XmlElement[] =>
     cluster.children.filter((child) => child.name === name).flatMap(({ children }) => children);
@@ -152,7 +148,7 @@ function otherMeanings({ cluster, uses }: AddressInput): ReadonlyMap<string, Mea
   return found;
 }
 
-/** Reports a management controller with a node's address: it has its own, even if it shares the host's network port. */
+/** Reports a BMC that has a node's address. A BMC has its own address, even if it shares the host's network port. */
 function checkControllers({ uses, report }: AddressInput, nodes: ReadonlyMap<string, Meaning>): void {
   const seen = new Set<XmlAttribute>();
   for (const { device, element, template } of uses) {
@@ -165,11 +161,11 @@ function checkControllers({ uses, report }: AddressInput, nodes: ReadonlyMap<str
         if (given === undefined || ip === undefined || node === undefined) continue;
         if (seen.has(given) || isLoopback(ip)) continue;
         seen.add(given);
-        const message = `fence device "${device.name}": ${ip} is ${node.words} in line ${node.at.line}`;
+        const message = `fence device "${device.name}": ${ip} is ${node.words} on line ${node.at.line}`;
         report(
           { at: given.at, path: place.path },
           message,
-          'a management controller has an address of its own',
+          'use the address of the BMC, not that of the host',
         );
       }
     }
@@ -181,7 +177,7 @@ interface ServiceAddress {
   readonly attribute: XmlAttribute;
 }
 
-/** Addresses of all resources in `element`, also of those only defined there. */
+/** Addresses of all resources in `element`, including unused definitions. */
 function serviceAddresses(element: XmlElement, agents: AgentRegistry): readonly ServiceAddress[] {
   const { name, attributes } = element;
   const isOcf = agents.find(name)?.type === 'ocf';

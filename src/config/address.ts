@@ -1,4 +1,4 @@
-/** Tells IP addresses from host names, and brings them into one spelling, so that equal ones are found equal. */
+/** Distinguishes IP addresses from host names, and normalizes them for comparison. */
 
 /**
  * The canonical form (RFC 5952 for IPv6), or undefined when `text` is not an IP address. Dotted IPv4 needs all four
@@ -16,7 +16,7 @@ export function canonicalIp(text: string): string | undefined {
 
 export function unusableIp(ip: string): string | undefined {
   const first = Number(ip.split('.')[0]);
-  if (ip === '0.0.0.0' || ip === '::') return 'it stands for "any address"';
+  if (ip === '0.0.0.0' || ip === '::') return 'it is the wildcard address';
   if (ip === '255.255.255.255') return 'it is the broadcast address';
   if ((!ip.includes(':') && first >= 224) || ip.startsWith('ff'))
     return 'it is a multicast or reserved address';
@@ -24,7 +24,7 @@ export function unusableIp(ip: string): string | undefined {
   return undefined;
 }
 
-/** OCF agents that take an address to their node, and the parameter that holds it. */
+/** OCF agents that configure an address on their node, and the parameter that holds the address. */
 export const ADDRESS_AGENTS: Readonly<Record<string, string>> = {
   IPaddr: 'ip',
   IPaddr2: 'ip',

@@ -1,4 +1,4 @@
-/** Checks a resource's attributes against what its agent says of itself. */
+/** Validates a resource's attributes against its agent's metadata. */
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
@@ -10,7 +10,7 @@ import { sharingHint } from './known-types.ts';
 import type { Place } from './problems.ts';
 import { suggestion } from './suggest.ts';
 
-/** Values that no two resources may share: what is shared, and the value, to where it was given first. */
+/** Values that must be unique among resources. Maps the scope and value to their first use. */
 export type UniqueValues = Map<
   string,
   { readonly type: string; readonly label: string; readonly line: number; readonly value: string }
@@ -18,10 +18,10 @@ export type UniqueValues = Map<
 
 type Values = Readonly<Record<string, string>>;
 
-/** Attributes of a type of which one must be given: an agent can't say that with `required`. */
+/** Attributes of which at least one is required, by resource type. An agent's `required` cannot express this. */
 const EITHER: Readonly<Record<string, readonly string[]>> = { ocf: ['agent', 'type'] };
 
-/** Reads an agent's attributes. Reports missing, unknown and wrong ones, and repeated values that must be unique. */
+/** Reads an agent's attributes. Reports missing, unknown and invalid ones, and duplicates of unique values. */
 export function readAgentAttributes(attributes: Attributes, agent: Agent, unique: UniqueValues): Values {
   const values: Record<string, string> = {};
   const primary = primaryOf(agent.type, agent);
@@ -31,8 +31,8 @@ export function readAgentAttributes(attributes: Attributes, agent: Agent, unique
     const needed = spec.required && spec.default === undefined && spec.inherit === undefined;
     if (needed && spec.name !== primary) attributes.required(spec.name);
     if (found === undefined) continue;
-    values[spec.name] = asKnown(spec, found.value);
-    judge(attributes, spec, found.value.trim());
+    values[spec.name] = normalized(spec, found.value);
+    validate(attributes, spec, found.value.trim());
     if (spec.unique) checkUnique(attributes, { type: agent.type, primary }, spec, unique);
   }
   const either = EITHER[agent.type];
@@ -41,7 +41,7 @@ export function readAgentAttributes(attributes: Attributes, agent: Agent, unique
   }
   if (!agent.openAttributes) return values;
   for (const { name, value } of attributes.rest()) {
-    // Names with `__` are rgmanager's own: this one is misspelt, and not meant for an agent.
+    // The `__` prefix is reserved by rgmanager, so this is a misspelling and not an agent parameter.
     if (name.startsWith('__'))
       attributes.error(name, `unknown attribute "${name}"`, suggestion(name, Object.keys(META_ATTRIBUTES)));
     else values[name] = value;
@@ -49,22 +49,22 @@ export function readAgentAttributes(attributes: Attributes, agent: Agent, unique
   return values;
 }
 
-/** The value as the agent spells it. */
-function asKnown({ choices, formerly, anyCase }: AttributeSpec, value: string): string {
+/** Normalizes the value to the agent's spelling. */
+function normalized({ choices, formerly, anyCase }: AttributeSpec, value: string): string {
   if (choices === undefined && anyCase !== true) return value;
   const word = value.trim().toLowerCase();
   return formerly?.[word] ?? word;
 }
 
-function judge(attributes: Attributes, spec: AttributeSpec, value: string): void {
+function validate(attributes: Attributes, spec: AttributeSpec, value: string): void {
   const { name, ignored, refused } = spec;
-  const asks = value !== '' && parseFlag(value) !== false;
+  const isSet = value !== '' && parseFlag(value) !== false;
   if (ignored !== undefined) {
-    if (asks) attributes.warning(name, `${name} is ignored: ${ignored}`);
+    if (isSet) attributes.warning(name, `${name} is ignored: ${ignored}`);
     return;
   }
   if (refused !== undefined) {
-    if (asks) attributes.error(name, `${name} can't be honoured: ${refused.reason}`, refused.hint);
+    if (isSet) attributes.error(name, `${name} is not supported: ${refused.reason}`, refused.hint);
     return;
   }
   const found = value === '' ? undefined : complaint(valueRuleOf(spec), value);
@@ -86,16 +86,16 @@ function checkUnique(
     unique.set(key, { type, label: attributes.label, line: attributes.element.at.line, value });
     return;
   }
-  // A name that is taken has a report of its own.
+  // Duplicate names are reported separately.
   if (spec.name === primary && first.value === value) return;
   const shown = spec.secret ? '' : ` "${value}"`;
-  const message = `${spec.name}${shown} is taken by ${first.label} in line ${first.line}`;
+  const message = `${spec.name}${shown} is already used by ${first.label} on line ${first.line}`;
   attributes.error(spec.name, message, first.type === type ? sharingHint(type) : undefined);
 }
 
 /**
- * The attributes of a resource where it is used, with those that it inherits there. Reports those still missing, and
- * what the agent finds wrong with all of them together. `place`: the element that uses the resource.
+ * Returns a resource's attributes, including those inherited where it is used. Reports attributes that are still
+ * missing, and the problems that the agent finds in the complete set. `place` is the element that uses the resource.
  */
 export function completeAttributes(
   attributes: Attributes,
@@ -111,15 +111,15 @@ export function completeAttributes(
     const value = inherited(inherit, around);
     if (value !== undefined) values[name] = value;
     else if (required && fallback === undefined) {
-      const hint = `write it here, or put this inside a resource with ${inherit.split('%').at(-1)}`;
+      const hint = `set it here, or nest this resource in one that has ${inherit.split('%').at(-1)}`;
       report.error(place, `${attributes.label}: attribute "${name}" is missing`, hint);
     }
   }
   const isNamed = primaryOf(agent.type, agent) === 'name';
   const named = isNamed ? { name: attributes.text('name') ?? '', ...values } : values;
   for (const { severity, attribute, message, hint } of agent.review?.(named) ?? []) {
-    const tell = severity === 'error' ? attributes.error : attributes.warning;
-    tell(attribute, message, hint);
+    const reportProblem = severity === 'error' ? attributes.error : attributes.warning;
+    reportProblem(attribute, message, hint);
   }
   return values;
 }

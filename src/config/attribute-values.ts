@@ -1,4 +1,4 @@
-/** The syntax of names, numbers and switches in cluster.xml, for the readers and for the schema. */
+/** The syntax of names, numbers and booleans in cluster.xml, shared by the readers and the schema. */
 
 const FLAGS: ReadonlyMap<string, boolean> = new Map([
   ...['1', 'yes', 'true', 'on'].map((word) => [word, true] as const),
@@ -8,9 +8,9 @@ const FLAGS: ReadonlyMap<string, boolean> = new Map([
 export const FLAG_WORDS: readonly string[] = [...FLAGS.keys()];
 
 /**
- * Patterns of names and labels, in the syntax that regular expressions of JavaScript and of XML Schema share. A name is
- * printable, without blanks and without anything that a path, a command line or `service:name` would take apart; a
- * label breaks no line.
+ * Patterns for names and labels, in the regular expression syntax common to JavaScript and XML Schema. A name is
+ * printable and contains no whitespace or characters that are special in a path, a command line or `service:name`.
+ * A label contains no line breaks.
  */
 export const PATTERN_TEXTS = {
   name: '[\\p{L}\\p{N}_][\\p{L}\\p{N}_.@+\\-]*',
@@ -38,7 +38,7 @@ export function oneOf(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
 }
 
-/** The words of a list, separated by blanks or commas. */
+/** Splits a list at whitespace and commas. */
 export function wordsOf(text: string | undefined): readonly string[] {
   return (text ?? '').split(/[\s,]+/).filter((word) => word !== '');
 }

@@ -1,4 +1,4 @@
-/** Reads the attributes of one element: checks each by its rule as it is asked for, and reports unknown ones. */
+/** Reads the attributes of one element. Validates each one when it is read, and reports unknown ones. */
 
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -8,37 +8,37 @@ import type { AttributeRule, ElementRule, ValueRule } from './grammar/rules.ts';
 import type { Problems } from './problems.ts';
 import { didYouMean, suggestion } from './suggest.ts';
 
-const NAME_HELP = `letters, digits and . _ - + @, at most ${LONGEST_NAME} characters`;
-const LABEL_HELP = `printable characters, at most ${LONGEST_LABEL}`;
+const NAME_HELP = `use at most ${LONGEST_NAME} letters, digits and . _ - + @`;
+const LABEL_HELP = `use at most ${LONGEST_LABEL} printable characters`;
 
 /**
- * A value that is wrong is reported, and the fallback returned, so that reading goes on. Every method notes the
- * attribute as known; `finish` reports the rest. Ranges and styles are those of the element's rule.
+ * An invalid value is reported and the fallback is returned, so that reading can continue. Every method marks the
+ * attribute as known, and `finish` reports the rest. Ranges and styles come from the element's rule.
  */
 export interface Attributes {
   readonly element: XmlElement;
   /** Name of the element in messages: `service "web"`. */
   readonly label: string;
   get(name: string): XmlAttribute | undefined;
-  /** The value without blanks around it; undefined when absent or empty. */
+  /** The trimmed value, or undefined if it is absent or empty. */
   text(name: string): string | undefined;
   required(name: string, hint?: string): string | undefined;
   /** A required name that is safe in commands and paths. */
   name(name?: string): string | undefined;
-  /** A required name for people. */
+  /** A required display name. */
   labelled(name?: string): string | undefined;
   integer<F extends number | undefined>(name: string, fallback: F): number | F;
   flag<F extends boolean | undefined>(name: string, fallback: F): boolean | F;
   choice<C extends string, F extends C | undefined>(name: string, choices: readonly C[], fallback: F): C | F;
   duration<F extends Millis | undefined>(name: string, fallback: F): Millis | F;
-  /** Marks attributes as known that are read elsewhere. */
+  /** Marks attributes that are read elsewhere as known. */
   accept(...names: readonly string[]): void;
-  /** Whether the attribute is known, which it is once it was asked for. */
+  /** Whether the attribute has been read or accepted. */
   knows(name: string): boolean;
-  /** All attributes that are not known yet. They count as known from then on. */
+  /** Returns all attributes that are not known yet, and marks them as known. */
   rest(): readonly XmlAttribute[];
   error(name: string, message: string, hint?: string): void;
-  /** Reports an error of form, which the schema refuses too. */
+  /** Reports a structural error, which the schema also rejects. */
   wrong(name: string, message: string, hint?: string): void;
   warning(name: string, message: string, hint?: string): void;
   finish(): void;
@@ -59,26 +59,26 @@ export function readAttributes(
     const value = get(name)?.value.trim();
     return value === '' ? undefined : value;
   };
-  const teller =
-    (tell: Problems['error']) =>
+  const reporter =
+    (report: Problems['error']) =>
     (name: string, message: string, hint?: string): void => {
       const at = element.attributes.get(name)?.at ?? element.at;
-      tell({ at, path: element.path }, `${label}: ${message}`, hint);
+      report({ at, path: element.path }, `${label}: ${message}`, hint);
     };
-  const wrong = teller(problems.structural);
+  const wrong = reporter(problems.structural);
   const required = (name: string, hint?: string): string | undefined => {
     const value = text(name);
     if (value !== undefined) return value;
     const state = element.attributes.has(name) ? 'is empty' : 'is missing';
-    // Where another attribute may replace this one, its absence is no error of form.
-    const tell = rule.attributes[name]?.required === false ? teller(problems.error) : wrong;
-    tell(name, `attribute "${name}" ${state}`, hint);
+    // If another attribute can replace this one, its absence is not a structural error.
+    const report = rule.attributes[name]?.required === false ? reporter(problems.error) : wrong;
+    report(name, `attribute "${name}" ${state}`, hint);
     return undefined;
   };
-  const called = (name: string, pattern: RegExp, longest: number, help: string): string | undefined => {
+  const readName = (name: string, pattern: RegExp, longest: number, help: string): string | undefined => {
     const value = required(name);
     if (value === undefined || (pattern.test(value) && [...value].length <= longest)) return value;
-    wrong(name, `${name} "${value}" can't be used`, help);
+    wrong(name, `${name} "${value}" is invalid`, help);
     return undefined;
   };
   reportIgnored(element, label, problems, rule.attributes, known);
@@ -89,17 +89,17 @@ export function readAttributes(
     get,
     text,
     required,
-    error: teller(problems.error),
+    error: reporter(problems.error),
     wrong,
-    warning: teller(problems.warning),
-    name: (name = 'name') => called(name, PATTERNS.name, LONGEST_NAME, NAME_HELP),
-    labelled: (name = 'name') => called(name, PATTERNS.label, LONGEST_LABEL, LABEL_HELP),
+    warning: reporter(problems.warning),
+    name: (name = 'name') => readName(name, PATTERNS.name, LONGEST_NAME, NAME_HELP),
+    labelled: (name = 'name') => readName(name, PATTERNS.label, LONGEST_LABEL, LABEL_HELP),
     integer(name, fallback) {
       const value = text(name);
       const { min, max } = valueRule(rule.attributes, name, 'integer');
       if (value === undefined) return fallback;
       if (isWhole(value) && Number(value) >= min && Number(value) <= max) return Number(value);
-      wrong(name, `${name} must be a whole number from ${min} to ${max}, not "${value}"`);
+      wrong(name, `${name} must be an integer from ${min} to ${max}, not "${value}"`);
       return fallback;
     },
     flag(name, fallback) {
@@ -107,7 +107,11 @@ export function readAttributes(
       if (value === undefined) return fallback;
       const flag = parseFlag(value);
       if (flag !== undefined) return flag;
-      wrong(name, `${name} must be yes or no, not "${value}"`, 'also 1, 0, true, false, on, off');
+      wrong(
+        name,
+        `${name} must be yes or no, not "${value}"`,
+        '1, 0, true, false, on and off are also accepted',
+      );
       return fallback;
     },
     choice(name, choices, fallback) {
@@ -125,13 +129,13 @@ export function readAttributes(
       if (value === undefined) return fallback;
       const duration = parseDuration(value, style);
       if (duration === undefined) {
-        wrong(name, `${name} must be a time, not "${value}"`, durationHelp(value, style));
+        wrong(name, `${name} must be a duration, not "${value}"`, durationHelp(value, style));
         return fallback;
       }
       if (duration >= min && duration <= max) return duration;
       const range = `from ${formatDuration(min)} to ${formatDuration(max)}`;
-      const bare = /^[\d.]+$/.test(value) ? 'a bare number means seconds' : undefined;
-      teller(problems.error)(name, `${name} must be ${range}, not "${value}"`, bare);
+      const bare = /^[\d.]+$/.test(value) ? 'a number without a unit means seconds' : undefined;
+      reporter(problems.error)(name, `${name} must be ${range}, not "${value}"`, bare);
       return fallback;
     },
     accept(...names) {
@@ -160,7 +164,7 @@ export function readAttributes(
 
 type Ignored = readonly { readonly name: string; readonly ignored: string }[];
 
-/** Thousands of elements have the same rules. */
+/** Cached, because thousands of elements share the same rules. */
 const ignoredBy = new WeakMap<ElementRule['attributes'], Ignored>();
 
 function ignoredOf(rules: ElementRule['attributes']): Ignored {
@@ -171,7 +175,7 @@ function ignoredOf(rules: ElementRule['attributes']): Ignored {
   return found;
 }
 
-/** Warns of attributes without effect, unless they are empty or switched off. */
+/** Warns about attributes that have no effect, unless they are empty or false. */
 function reportIgnored(
   element: XmlElement,
   label: string,
@@ -188,7 +192,7 @@ function reportIgnored(
   }
 }
 
-/** Throws when the grammar has no such rule: a mistake of Picket, which any test that reads the attribute finds. */
+/** Throws if the grammar has no such rule. That is a bug in Picket, which any test that reads the attribute detects. */
 function valueRule<K extends ValueRule['kind']>(
   rules: Readonly<Record<string, AttributeRule>>,
   name: string,

@@ -1,4 +1,4 @@
-/** Sorts the children of an element by name and reports those that have no place there. */
+/** Groups the children of an element by name and reports those that are not allowed there. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseFlag } from './attribute-values.ts';
@@ -6,7 +6,7 @@ import type { ElementRule } from './grammar/rules.ts';
 import type { Problems } from './problems.ts';
 import { didYouMean, suggestion } from './suggest.ts';
 
-/** The children by name, in the order of the file. An ignored name gets a warning, an unknown one an error. */
+/** Returns the children by name, in file order. An ignored name causes a warning, an unknown name an error. */
 export function readChildren<N extends string>(
   element: XmlElement,
   rule: Pick<ElementRule<N>, 'children' | 'ignored'>,
@@ -21,30 +21,26 @@ export function readChildren<N extends string>(
       problems.warning(child, `<${child.name}> is ignored: ${rule.ignored[child.name]}`);
     } else {
       const near = didYouMean(child.name, [...names, ...Object.keys(rule.ignored)]);
-      const allowed = names.length === 0 ? 'it holds no elements' : suggestion(child.name, names);
-      problems.structural(child, `<${child.name}> is not known inside <${element.name}>`, near ?? allowed);
+      const allowed =
+        names.length === 0 ? 'no child elements are allowed here' : suggestion(child.name, names);
+      problems.structural(child, `unknown element <${child.name}> in <${element.name}>`, near ?? allowed);
     }
   }
   return Object.fromEntries(found) as Record<N, XmlElement[]>;
 }
 
-/** The one element of a list; more are an error. */
+/** Returns the first element and reports any others as duplicates. */
 export function single(elements: readonly XmlElement[], problems: Problems): XmlElement | undefined {
   const [first, ...more] = elements;
   for (const element of more) {
-    problems.structural(
-      element,
-      `<${element.name}> is given twice`,
-      `the first one is in line ${first?.at.line}`,
-    );
+    problems.structural(element, `duplicate <${element.name}>`, `the first one is on line ${first?.at.line}`);
   }
   return first;
 }
 
 /**
- * Merges repeated elements into one, with the attributes and children of all: cman and rgmanager asked for each
- * attribute by its path, and so read them the same way. Contradicting attributes are an error, except those that the
- * rule ignores.
+ * Merges the attributes and children of repeated elements. This matches cman and rgmanager, which queried each
+ * attribute by its path. Conflicting attributes are an error, unless the rule ignores them.
  */
 export function together(
   elements: readonly XmlElement[],
@@ -60,7 +56,7 @@ export function together(
       const before = attributes.get(name);
       if (before === undefined || before.value.trim() === '') attributes.set(name, attribute);
       else if (attribute.value.trim() !== '' && !isSameValue(before.value, attribute.value)) {
-        const message = `<${element.name}>: ${name}="${attribute.value}" contradicts "${before.value}" in line ${before.at.line}`;
+        const message = `<${element.name}>: ${name}="${attribute.value}" conflicts with "${before.value}" on line ${before.at.line}`;
         problems.error({ ...element, at: attribute.at }, message, 'keep one of them');
       }
     }
@@ -73,7 +69,7 @@ function isSameValue(a: string, b: string): boolean {
   return a.trim() === b.trim() || (flag !== undefined && flag === parseFlag(b.trim()));
 }
 
-/** Reports children of an element that holds none. */
+/** Reports the children of an element that must be empty. */
 export function expectNoChildren(element: XmlElement, problems: Problems): void {
   readChildren(element, { children: {}, ignored: {} }, problems);
 }

@@ -1,4 +1,4 @@
-/** Defaults of `<rm>`, services and resources: for the readers, and for code that makes services without a file. */
+/** Defaults for `<rm>`, services and resources. Used by the readers and by code that builds services without a file. */
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from './model.ts';
 
 export const RM_DEFAULTS: Pick<ClusterConfig, 'health' | 'statusPollInterval' | 'maxParallel'> = {

@@ -1,10 +1,10 @@
 /**
- * Compares two configurations: which resources of a service stop, start or go on when the new one comes into force.
- * Serves both to show a change beforehand and to carry it out. Pure.
+ * Compares two configurations to determine which resources stop, start or keep running when the new one is applied.
+ * Used both to preview a change and to execute it.
  *
- * The rules are rgmanager's without its surprises: values are compared as the agent gets them, defaults included, so
- * writing down a default changes nothing; a resource that moves under another parent stops there and starts here; the
- * order of siblings alone changes nothing; what stops or starts does so with everything inside it.
+ * The rules are rgmanager's, without its surprises. Values are compared as the agent receives them, including defaults,
+ * so making a default explicit changes nothing. A resource that moves to another parent is stopped and started again.
+ * Reordering siblings changes nothing. A resource always stops or starts together with its descendants.
  */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
@@ -14,35 +14,35 @@ export interface ServiceDelta {
   /** `service:web` */
   readonly service: string;
   readonly change: 'added' | 'removed' | 'changed';
-  /** Resources to stop, in this order, as the old configuration has them. */
+  /** Resources to stop, in order, as defined in the old configuration. */
   readonly stop: readonly ResourceConfig[];
-  /** Resources to start, in this order, as the new configuration has them. */
+  /** Resources to start, in order, as defined in the new configuration. */
   readonly start: readonly ResourceConfig[];
-  /** Resources that go on, as the new configuration has them: their agent takes the new values while they run. */
+  /** Resources that keep running while their agent applies the new values, as defined in the new configuration. */
   readonly reconfigure: readonly ResourceConfig[];
-  /** Ids of resources that only the new configuration has in this service. */
+  /** IDs of resources added to this service. */
   readonly added: readonly string[];
-  /** Ids of resources that only the old configuration has in this service. */
+  /** IDs of resources removed from this service. */
   readonly removed: readonly string[];
-  /** Ids of resources that stand under another parent now. */
+  /** IDs of resources that have a new parent. */
   readonly moved: readonly string[];
-  /** Resources of both with other values: the names of the attributes, never the values. */
+  /** Resources whose values changed. Lists only attribute names, never values. */
   readonly changed: readonly { readonly resource: string; readonly attributes: readonly string[] }[];
-  /** Attributes of the service itself, by their names in the file. None of them touches a resource. */
+  /** Changed attributes of the service itself, named as in the file. None of them affects a resource. */
   readonly settings: readonly string[];
-  /** A guest that is no longer in the configuration: it is left as it is, running or not. */
+  /** Set for a guest that was removed from the configuration. It is left in its current state. */
   readonly leftAlone: boolean;
 }
 
-/** Fields that are no settings: they identify the service, or hold its resources. */
-const APART: ReadonlySet<string> = new Set(['id', 'kind', 'name', 'only', 'instanceOf', 'resources']);
+/** Fields that identify the service or hold its resources, and are therefore not settings. */
+const NON_SETTINGS: ReadonlySet<string> = new Set(['id', 'kind', 'name', 'only', 'instanceOf', 'resources']);
 
 /**
- * The services that differ: removed ones in the order of the old configuration, then the others in that of the new.
+ * Returns the services that differ: first the removed ones in their old order, then the rest in their new order.
  *
- * Carry out every stop of every service before the first start: a resource that moves from one service to another is
- * in both. Within a service keep the orders given. Starts and stops concern what runs: where a service does not run
- * there is nothing to do but to take over the configuration.
+ * Callers must execute all stops of all services before the first start, because a resource that moves between services
+ * appears in both. Within a service, keep the given order. Starts and stops apply only where the service is running.
+ * Elsewhere, the node only adopts the configuration.
  */
 export function configDelta(
   before: readonly ServiceConfig[],
@@ -94,7 +94,7 @@ function movedIds(before: ServiceConfig, after: ServiceConfig): readonly string[
   return [...now].filter(([id, parent]) => old.has(id) && old.get(id) !== parent).map(([id]) => id);
 }
 
-/** The parent's id for the id of each resource. A resource that is used more than once has the last parent. */
+/** Maps each resource ID to its parent's ID. For a resource that is used more than once, the last parent wins. */
 function parentsOf(siblings: readonly ResourceConfig[], parent: string): ReadonlyMap<string, string> {
   return new Map(siblings.flatMap(({ id, children }) => [[id, parent] as const, ...parentsOf(children, id)]));
 }
@@ -143,7 +143,7 @@ function addition(service: ServiceConfig): ServiceDelta {
   return { ...BLANK, service: service.id, change: 'added', start, added: start.map(({ id }) => id) };
 }
 
-/** Removes a service. A guest that is one by itself is left alone, as by rgmanager, unless another service gets it. */
+/** As in rgmanager, a removed standalone guest is not stopped, unless it moves into another service. */
 function removal(service: ServiceConfig, used: ReadonlySet<string>): ServiceDelta {
   const stop = stopOrder(service);
   const ids = stop.map(({ id }) => id);
@@ -164,11 +164,11 @@ const BLANK: Omit<ServiceDelta, 'service' | 'change'> = {
   leftAlone: false,
 };
 
-// Whether two versions of a resource or of a service's own settings are the same in effect, for delta.ts.
+// The functions below check whether two versions of a resource or of a service's settings are equivalent.
 
 /**
- * Names of the attributes whose values differ for the agent: defaults filled in, those without effect left out. Values
- * count as written, since only the agent knows which spellings mean the same.
+ * Names of the attributes whose values differ, after filling in defaults and dropping ignored attributes. Values are
+ * compared literally, because only the agent can determine which spellings are equivalent.
  */
 function changedAttributes(
   before: ResourceConfig,
@@ -185,7 +185,7 @@ function changedAttributes(
   return [...names].filter((name) => !ineffective.has(name) && value(before, name) !== value(after, name));
 }
 
-/** Whether any of these attributes takes effect at a start only. */
+/** Whether any of these attributes takes effect only on start. */
 function needsRestart(attributes: readonly string[], agent: Agent | undefined): boolean {
   const live = new Set(
     agent?.attributes.filter(({ reconfigurable }) => reconfigurable === true).map(({ name }) => name),
@@ -193,7 +193,7 @@ function needsRestart(attributes: readonly string[], agent: Agent | undefined): 
   return attributes.some((name) => !live.has(name));
 }
 
-/** Whether both versions are monitored alike, and recover alike. */
+/** Whether both versions have the same monitoring and recovery settings. */
 function sameOperation(before: ResourceConfig, after: ResourceConfig): boolean {
   const operation = ({ actions, independent, ...resource }: ResourceConfig): unknown => [
     ...[actions, independent, resource.maxRestarts, resource.restartExpireTime],
@@ -203,7 +203,7 @@ function sameOperation(before: ResourceConfig, after: ResourceConfig): boolean {
 }
 
 function changedSettings(before: ServiceConfig, after: ServiceConfig): readonly string[] {
-  const fields = Object.keys(after).filter((field) => !APART.has(field)) as (keyof ServiceConfig)[];
+  const fields = Object.keys(after).filter((field) => !NON_SETTINGS.has(field)) as (keyof ServiceConfig)[];
   return fields
     .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
     .map((field) => field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));

@@ -13,7 +13,7 @@ import { suggestion } from './suggest.ts';
 export interface DomainEntry {
   readonly element: XmlElement;
   readonly domain: FailoverDomain;
-  /** The domain's setting for failback; undefined when it has none. */
+  /** The domain's failback setting, if it has one. */
   readonly autoFailback: ServiceConfig['autoFailback'] | undefined;
 }
 
@@ -26,8 +26,8 @@ interface NodeIds {
 const LAST_PRIORITY = 100;
 
 /**
- * Domains by their name in lower case: rgmanager compares names of domains without regard to case. With `nodes`
- * undefined any name counts as a node's, and ids follow the order of first appearance.
+ * Returns the domains by lowercase name, because rgmanager compares domain names case-insensitively. If `nodes` is
+ * undefined, any node name is accepted, and IDs are assigned in order of first appearance.
  */
 export function readDomains(
   element: XmlElement | undefined,
@@ -42,10 +42,10 @@ export function readDomains(
     const entry = readDomain(child, idOf, problems);
     if (entry === undefined) continue;
     const key = entry.domain.name.toLowerCase();
-    const twin = domains.get(key);
-    if (twin === undefined) domains.set(key, entry);
+    const duplicate = domains.get(key);
+    if (duplicate === undefined) domains.set(key, entry);
     else {
-      const message = `failoverdomain "${entry.domain.name}": the name is taken in line ${twin.element.at.line}`;
+      const message = `failoverdomain "${entry.domain.name}": the name is already used on line ${duplicate.element.at.line}`;
       problems.error(child, message);
     }
   }
@@ -76,14 +76,14 @@ function readDomain(element: XmlElement, nodes: NodeIds, problems: Problems): Do
   const children = readChildren(element, FAILOVERDOMAIN, problems).failoverdomainnode;
   const members = readMembers(children, label, ordered, nodes, problems);
   if (children.length === 0) {
-    const message = `${label} names no node`;
-    if (restricted) problems.error(element, `${message}: its services could run nowhere`);
+    const message = `${label} has no nodes`;
+    if (restricted) problems.error(element, `${message}, so its services cannot run anywhere`);
     else problems.warning(element, message);
   }
   if (name === undefined) return undefined;
-  const said = nofailback === undefined ? undefined : nofailback ? 'off' : 'on';
+  const configured = nofailback === undefined ? undefined : nofailback ? 'off' : 'on';
   const domain = { name, ordered, restricted, nofailback: nofailback ?? false, members };
-  return { element, domain, autoFailback: own ?? said };
+  return { element, domain, autoFailback: own ?? configured };
 }
 
 function readMembers(
@@ -99,21 +99,21 @@ function readMembers(
     const attributes = readAttributes(element, label, problems, FAILOVERDOMAINNODE);
     const name = attributes.required('name');
     const priority = attributes.integer('priority', 0);
-    const said = (attributes.text('priority') ?? '0') !== '0';
+    const configured = (attributes.text('priority') ?? '0') !== '0';
     attributes.finish();
     expectNoChildren(element, problems);
     if (name === undefined) continue;
     const node = nodes.idOf(name);
     if (node === undefined) {
-      attributes.error('name', `there is no node "${name}"`, suggestion(name, nodes.names));
+      attributes.error('name', `unknown node "${name}"`, suggestion(name, nodes.names));
     } else if (named.has(name.toLowerCase())) {
-      attributes.error('name', `node "${name}" is named twice`);
+      attributes.error('name', `node "${name}" is listed twice`);
     } else {
-      if (ordered && !said) {
-        const hint = 'priority="1" (best) to "100"';
+      if (ordered && !configured) {
+        const hint = 'set priority from "1" (most preferred) to "100"';
         problems.warning(
           element,
-          `${label}: node "${name}" has no priority and counts as the last choice`,
+          `${label}: node "${name}" has no priority and is treated as the last choice`,
           hint,
         );
       }

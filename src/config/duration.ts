@@ -1,4 +1,4 @@
-/** Times in cluster.xml: Heartbeat's form where Picket defines them, rgmanager's where existing files have them. */
+/** Durations in cluster.xml. Picket's own attributes use Heartbeat's syntax, and rgmanager's keep theirs. */
 import type { Millis } from '#src/host/ports.ts';
 
 /** `plain`: one number with ms, s, min or h. `rgmanager`: also sums with s, m, h, d, w, y such as 1h30m. */
@@ -25,7 +25,7 @@ const NUMBER = '[0-9]+(\\.[0-9]+)?';
 const PLAIN_TEXT = `${NUMBER} ?([mM][sS]|[sS]|[sS][eE][cC]|[mM][iI][nN]|[hH])?`;
 const SUM_TEXT = `(${NUMBER}([mM][sS]|[sS][eE][cC]|[mM][iI][nN]|[smhdwySMHDWY]))+`;
 
-/** Patterns of what {@link parseDuration} reads, in the syntax that JavaScript and XML Schema share. */
+/** Patterns for the input of {@link parseDuration}, in the syntax common to JavaScript and XML Schema. */
 export const TIME_PATTERNS: Readonly<Record<DurationStyle, string>> = {
   plain: PLAIN_TEXT,
   rgmanager: `${PLAIN_TEXT}|${SUM_TEXT}`,
@@ -35,8 +35,8 @@ const PLAIN = new RegExp(`^${PLAIN_TEXT}$`);
 const SUM = new RegExp(`^${SUM_TEXT}$`);
 
 /**
- * A time in whole milliseconds; a bare number means seconds, as in ha.cf. Undefined for anything else, also for
- * negative numbers and those that are too large to count with.
+ * Parses a duration into whole milliseconds. A number without a unit means seconds, as in ha.cf. Returns undefined for
+ * invalid input, including negative numbers and values beyond the safe integer range.
  */
 export function parseDuration(text: string, style: DurationStyle): Millis | undefined {
   const time = Math.round(PLAIN.test(text) || style === 'plain' ? plainTime(text) : sumOf(text));
@@ -54,16 +54,16 @@ function sumOf(text: string): Millis {
   return parts.reduce((total, [, count, name]) => total + Number(count) * unit(name ?? 's'), 0);
 }
 
-/** Hint on how to write a time. */
+/** Returns a hint on the duration syntax. */
 export function durationHelp(text: string, style: DurationStyle): string {
-  if (text.startsWith('-')) return 'a time is never negative';
+  if (text.startsWith('-')) return 'a duration cannot be negative';
   if (style === 'rgmanager')
-    return 'write a time such as "30", "90s" or "1h30m"; a bare number means seconds';
-  if (/^\d+(\.\d+)? ?m$/i.test(text)) return 'write "min" for minutes or "ms" for milliseconds';
-  return 'write a number with ms, s, min or h, such as "500ms" or "10s"; a bare number means seconds';
+    return 'use a duration such as "30", "90s" or "1h30m"; a number without a unit means seconds';
+  if (/^\d+(\.\d+)? ?m$/i.test(text)) return 'use "min" for minutes or "ms" for milliseconds';
+  return 'use a number with ms, s, min or h, such as "500ms" or "10s"; a number without a unit means seconds';
 }
 
-/** The shortest way to write a time that {@link parseDuration} reads back as the same. */
+/** Formats a duration in the shortest form that {@link parseDuration} parses to the same value. */
 export function formatDuration(duration: Millis): string {
   if (duration !== 0 && duration % HOUR === 0) return `${duration / HOUR}h`;
   if (duration !== 0 && duration % MINUTE === 0) return `${duration / MINUTE}min`;

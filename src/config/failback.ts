@@ -1,9 +1,9 @@
-/** `auto_failback`, as it stands on `<rm>`, on a failover domain and on a service. */
+/** `auto_failback` on `<rm>`, a failover domain or a service. */
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
 import type { ServiceConfig } from './model.ts';
 
-/** Reads auto_failback; undefined when absent, or wrong (which is reported). */
+/** Returns undefined if auto_failback is absent or invalid. An invalid value is reported. */
 export function readFailback(attributes: Attributes): ServiceConfig['autoFailback'] | undefined {
   const value = attributes.text('auto_failback')?.toLowerCase();
   if (value === undefined || value === 'live') return value;

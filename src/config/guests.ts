@@ -1,18 +1,18 @@
-/** Finds the service that holds a guest of libvirt. Pure. */
+/** Finds the service that contains a libvirt guest. */
 import type { ClusterConfig, ResourceConfig } from './model.ts';
 import { withDescendants } from './order.ts';
 
 export interface KeptGuest {
-  /** The id of its service. */
+  /** The service ID. */
   readonly service: string;
   readonly resource: ResourceConfig;
-  /** DRBD resources of its service, as drbdadm calls them. */
+  /** The service's DRBD resources, by their drbdadm names. */
   readonly drbd: readonly string[];
-  /** Paths of logical volumes that only its service makes visible on a host; of a whole group, their beginning. */
+  /** Paths of the logical volumes that the service activates. For a whole volume group, the path prefix. */
   readonly volumes: readonly string[];
 }
 
-/** Answers already given: each change of the ledger asks, and a configuration never changes. */
+/** Cached, because this is queried on every ledger change and a configuration is immutable. */
 const known = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, KeptGuest>>();
 
 export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): ReadonlyMap<string, KeptGuest> {
@@ -35,7 +35,7 @@ function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, Ke
   return found;
 }
 
-/** As /dev has them: by group and volume, and by device mapper, which doubles each dash of a name. */
+/** Both paths under /dev: by group and volume, and by device mapper name, in which each dash is doubled. */
 function pathsOf({ name, attributes }: ResourceConfig): readonly string[] {
   const group = attributes['vg_name'] ?? name;
   const volume = attributes['lv_name'] ?? '';

@@ -1,20 +1,20 @@
 /**
- * Makes foreign text (agents' output, names, comments) safe to show: nothing in it moves a cursor, clears a screen or
- * turns the direction in which a line is read. Pure.
+ * Makes untrusted text (agent output, names, comments) safe to display, so that it cannot move the cursor, clear the
+ * screen or change the text direction.
  */
 
-/** Control characters, ends of lines that only Unicode knows, and marks of direction. */
+/** Control characters, Unicode line separators, and bidirectional marks. */
 const ACTIVE = '\\p{Cc}\\u061c\\u200e\\u200f\\u2028\\u2029\\u202a-\\u202e\\u2066-\\u2069';
 const ACTIVE_RUN = new RegExp(`[${ACTIVE}]+`, 'gu');
-/** Colours as the tables of this program set them pass; they are harmless, whoever wrote them. */
-const ACTIVE_OR_COLOUR = new RegExp(`(\\p{Cc}\\[(?:[0-2]|22|3[1-9])m)|(?!\\r?\\n|\\t)[${ACTIVE}]`, 'gu');
+/** The color codes that Picket's own tables use are allowed, because they are harmless from any source. */
+const ACTIVE_OR_COLOR = new RegExp(`(\\p{Cc}\\[(?:[0-2]|22|3[1-9])m)|(?!\\r?\\n|\\t)[${ACTIVE}]`, 'gu');
 
-/** The text in one line, with a blank for each run of control characters. */
+/** Replaces each run of control characters with a space. */
 export function oneLine(text: string): string {
   return text.replace(ACTIVE_RUN, ' ');
 }
 
-/** The same document with each of its texts as `change` makes it. */
+/** Returns a copy of the document with `change` applied to every string. */
 export function mapTexts<T>(document: T, change: (text: string) => string): T {
   const map = (value: unknown): unknown => {
     if (typeof value === 'string') return change(value);
@@ -25,21 +25,21 @@ export function mapTexts<T>(document: T, change: (text: string) => string): T {
   return map(document) as T;
 }
 
-/** Marks the end of a text that was cut. */
+/** Marks the end of truncated text. */
 export const CUT = '…';
 
-/** The text, cut to `longest` characters. */
+/** Truncates the text to `longest` characters. */
 export function shortened(text: string, longest: number): string {
   return text.length <= longest ? text : `${text.slice(0, longest - CUT.length)}${CUT}`;
 }
 
 /**
- * Escapes control characters where text leaves for a terminal or another program: `\u202e` is written instead of the
- * character. In JSON that is the same value, so one function serves both. Line ends and tabs stay.
+ * Escapes control characters, for example as `\u202e`, in output for a terminal or another program. In JSON the escape
+ * has the same value, so one function serves both. Newlines and tabs are preserved.
  */
 export function harmless(text: string): string {
-  return text.replace(ACTIVE_OR_COLOUR, (found: string, colour: string | undefined) =>
-    colour === undefined || !colour.startsWith('\u001b') ? escaped(found) : colour,
+  return text.replace(ACTIVE_OR_COLOR, (found: string, color: string | undefined) =>
+    color === undefined || !color.startsWith('\u001b') ? escaped(found) : color,
   );
 }
 

@@ -1,4 +1,4 @@
-/** `<heartbeat>`: how often nodes speak, when silence means death, over which links. */
+/** `<heartbeat>`: the heartbeat interval, failure detection timeouts and links. */
 
 import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -13,7 +13,7 @@ import type { Problems } from './problems.ts';
 const SECOND = 1000;
 const RESTART_HOLD = 30 * SECOND;
 
-/** Links are those of the file: empty when it names none. `element` is `<cluster>` when there is no `<heartbeat>`. */
+/** `links` is empty if the file defines none. Without a `<heartbeat>`, problems are reported at `<cluster>`. */
 export function readHeartbeat(
   element: XmlElement | undefined,
   cluster: XmlElement,
@@ -24,13 +24,17 @@ export function readHeartbeat(
   const timings = readTimings(attributes);
   if (timings.keepalive < timings.deadtime && timings.deadtime < 3 * timings.keepalive) {
     const message =
-      '<heartbeat>: deadtime is less than three keepalives: a lost packet may pass for a dead node';
-    problems.warning(element ?? cluster, message, 'make keepalive shorter');
+      '<heartbeat>: deadtime is less than three times keepalive, so a lost packet can be mistaken for a dead node';
+    problems.warning(element ?? cluster, message, 'reduce keepalive');
   }
   const port = attributes.integer('udpport', DEFAULT_PORT);
   const auth = attributes.text('auth') ?? DEFAULT_AUTH;
   if (!auth.startsWith('/'))
-    attributes.wrong('auth', `auth must be an absolute path, not "${auth}"`, 'the path of the key file');
+    attributes.wrong(
+      'auth',
+      `auth must be an absolute path, not "${auth}"`,
+      'specify the path of the key file',
+    );
   const restartHold = attributes.duration('restart_hold', RESTART_HOLD);
   const fastDeath = attributes.flag('fast_death', false);
   attributes.accept('addresses');
@@ -54,7 +58,7 @@ function readTimings(
     deadtime,
     initdead,
   };
-  const order = `needed: keepalive < warntime < deadtime <= initdead, here ${Object.values(timings).map(formatDuration).join(', ')}`;
+  const order = `required order: keepalive < warntime < deadtime <= initdead; current values: ${Object.values(timings).map(formatDuration).join(', ')}`;
   const refuse = (first: string, second: string, message: string): void => {
     const name = attributes.element.attributes.has(first) ? first : second;
     attributes.error(name, message, order);
@@ -68,7 +72,7 @@ function readTimings(
   return timings;
 }
 
-/** A third of deadtime, but two heartbeats may be missed; in between when deadtime is too short for that. */
+/** A third of deadtime, but at least two keepalives. If deadtime is too short, halfway from keepalive to deadtime. */
 function defaultWarntime(keepalive: Millis, deadtime: Millis): Millis {
   const wanted = Math.max(Math.round(deadtime / 3), 2 * keepalive);
   return wanted < deadtime ? wanted : Math.round((keepalive + deadtime) / 2);
@@ -83,7 +87,7 @@ function readLinks(elements: readonly XmlElement[], problems: Problems): readonl
     attributes.finish();
     readChildren(element, LINK, problems);
     if (name === undefined) continue;
-    if (links.includes(name)) attributes.error('name', `link "${name}" is given twice`);
+    if (links.includes(name)) attributes.error('name', `link "${name}" is defined twice`);
     else links.push(name);
   }
   return links;

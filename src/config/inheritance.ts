@@ -1,14 +1,14 @@
-/** Attributes that a resource inherits from the elements around it. */
+/** Attributes that a resource inherits from its ancestors. */
 
-/** The elements around a resource: the service first, the direct parent last. */
+/** The ancestors of a resource, from the service down to the direct parent. */
 export type Surroundings = readonly {
   readonly type: string;
   readonly attributes: Readonly<Record<string, string>>;
 }[];
 
 /**
- * The inherited value. `from` has one of rgmanager's two forms: `nfslock` is that attribute of the direct parent only,
- * `service%nfslock` that of the nearest `service` around. Undefined when that is missing or empty.
+ * Returns the inherited value, or undefined if it is missing or empty. `from` has one of rgmanager's two forms:
+ * `nfslock` reads the attribute from the direct parent, and `service%nfslock` from the nearest `service` ancestor.
  */
 export function inherited(from: string, around: Surroundings): string | undefined {
   const [type, name] = from.includes('%') ? from.split('%') : [undefined, from];

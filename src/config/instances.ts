@@ -1,10 +1,10 @@
-/** `instances="all"`: one service for each node, that can run only there. */
+/** `instances="all"`: one service instance per node, which can run only on that node. */
 import type { FailoverDomain, NodeConfig, ServiceConfig } from './model.ts';
 import type { ServiceEntry } from './services.ts';
 
 /**
- * Services in the order of the file, instances in the order of the nodes' ids. A restricted domain leaves out the nodes
- * that it does not name. Without nodes (a part of a file) the service stays one.
+ * Returns services in file order and instances in node ID order. A restricted domain limits the instances to its
+ * nodes. If there are no nodes, as in a partial file, the service is not expanded.
  */
 export function expandInstances(
   entries: readonly ServiceEntry[],
@@ -23,15 +23,15 @@ export function expandInstances(
   const seen = new Set<string>();
   for (const { service, entry } of all) {
     if (seen.has(service.id) && service.id.includes('@')) {
-      const message = `an instance and another service are both called ${service.id}`;
-      entry.attributes.error('name', message, 'rename the other one');
+      const message = `an instance and another service are both named ${service.id}`;
+      entry.attributes.error('name', message, 'rename the other service');
     }
     seen.add(service.id);
   }
   return all.map(({ service }) => service);
 }
 
-/** Whether the service of that id is the node's own instance. */
+/** Whether the service with that ID is the node's own instance. */
 export function isInstanceOn(id: string, node: string): boolean {
   return id.endsWith(`@${node}`);
 }

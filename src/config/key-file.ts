@@ -1,19 +1,19 @@
 /**
- * The cluster's keys. Whoever reads this file may command every node to be switched off, so a file that others can
- * read is refused like one that is missing. No message ever holds a part of a key.
+ * The cluster keys. Read access to this file is enough to power off every node, so a file that other users can read is
+ * rejected like a missing one. Messages never contain any part of a key.
  */
 import { advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { type Files, HostError, type Random } from '#src/host/ports.ts';
 
 export interface Key {
-  /** 0 .. 255; travels in the clear, so that keys can be changed while the cluster runs. */
+  /** 0 to 255. Sent unencrypted, so that keys can be rotated while the cluster is running. */
   readonly id: number;
   readonly secret: Uint8Array;
 }
 
 export type KeyResult =
-  /** The first key seals what is sent; all are accepted. */
+  /** The first key is used for sending. All keys are accepted. */
   { readonly ok: true; readonly keys: readonly Key[] } | ({ readonly ok: false } & KeyProblem);
 
 export interface KeyProblem {
@@ -25,90 +25,95 @@ export interface KeyProblem {
   readonly steps: readonly Step[];
 }
 
-/** Fewest characters of a key: 16 bytes in hex. */
+/** The minimum key length in characters: 16 bytes in hex. */
 const SHORTEST = 32;
 const SIZE_LIMIT = 64 * 1024;
 const NEW_KEY_BYTES = 32;
 
 /**
- * Reads a key file: lines `ID KEY`, or one line with just a key (its id is 1); `#` begins a comment. KEY is hex when it
- * holds nothing but hex digits, else base64. The file must belong to root or `uid` and be closed to group and others.
+ * Reads a key file with `ID KEY` lines, or a single line with only a key, whose ID is 1. `#` starts a comment. KEY is hex
+ * if it has only hex digits, otherwise base64. The file must be owned by root or `uid`, with no group or other access.
  */
 export async function loadKey(files: Files, path: string, uid: number): Promise<KeyResult> {
   try {
     const stat = await files.stat(path);
-    if (stat === undefined) return refuse(`key file ${path} is missing`, makeOne(path));
-    if (stat.kind !== 'file') return refuse(`key file ${path} is not a file`, makeOne(path));
+    if (stat === undefined) return refuse(`key file ${path} is missing`, keygenHint(path));
+    if (stat.kind !== 'file') return refuse(`key file ${path} is not a regular file`, keygenHint(path));
     if (stat.uid !== 0 && stat.uid !== uid) {
-      return refuse(`key file ${path} belongs to user ${stat.uid}, who could change it`, {
+      return refuse(`key file ${path} is owned by user ${stat.uid}, who could modify it`, {
         command: ['chown', 'root', path],
       });
     }
     if ((stat.mode & 0o077) !== 0) {
       const mode = (stat.mode & 0o777).toString(8).padStart(4, '0');
-      return refuse(`key file ${path} can be used by group or others (mode ${mode})`, {
+      return refuse(`key file ${path} is accessible by group or others (mode ${mode})`, {
         command: ['chmod', '600', path],
       });
     }
     if (stat.size > SIZE_LIMIT)
-      return refuse(`key file ${path} has ${stat.size} bytes, more than ${SIZE_LIMIT}`, makeOne(path));
+      return refuse(
+        `key file ${path} is ${stat.size} bytes, which exceeds the limit of ${SIZE_LIMIT}`,
+        keygenHint(path),
+      );
     const data = await files.read(path);
-    if (data === undefined) return refuse(`key file ${path} is missing`, makeOne(path));
+    if (data === undefined) return refuse(`key file ${path} is missing`, keygenHint(path));
     return parseKeys(new TextDecoder().decode(data), path);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
-    const problem = `key file ${path} can't be read (${error.message})`;
+    const problem = `key file ${path} cannot be read (${error.message})`;
     return { ok: false, problem, summary: problem, steps: [] };
   }
 }
 
-/** Id of a key that was written without one; before keys had ids of their own, `keygen` gave it to all. */
+/** The ID of a key that has no explicit ID. Older versions of `keygen` assigned it to every key. */
 export const COMMON_ID = 1;
 
 /**
- * The content of a new key file with one random key of 256 bits. Write it with mode 0600. The id is random, too: by it a node
- * that can't read another one's datagrams tells a key that it lacks from its own key under another cluster name.
+ * Returns a new key file with one random 256-bit key, to be written with mode 0600. The ID is also random, so that a
+ * node that cannot decrypt a peer's datagrams can distinguish an unknown key from a different cluster name.
  */
 export function generateKey(random: Random): string {
   const key = Buffer.from(random.bytes(NEW_KEY_BYTES)).toString('hex');
   const id = COMMON_ID + 1 + random.below(255 - COMMON_ID);
-  return `# Picket's key: the same file on every node, mode 0600. To change it, see docs/cluster-xml.md.\n${id} ${key}\n`;
+  return `# Picket's key. Use the same file on every node, with mode 0600. To change it, see docs/cluster-xml.md.\n${id} ${key}\n`;
 }
 
-/** The key file's text with a random key added, accepted but not used for sending; undefined when no id is free. */
+/** Appends a random key, which is accepted but not used for sending. Returns undefined if no ID is free. */
 export function addKey(text: string, keys: readonly Key[], random: Random): string | undefined {
   const free = Array.from({ length: 256 }, (_, id) => id).find(
     (id) => id > 0 && !keys.some((key) => key.id === id),
   );
   if (free === undefined) return undefined;
   const key = Buffer.from(random.bytes(NEW_KEY_BYTES)).toString('hex');
-  // A line with just a key has the id 1. Write that out: two such lines could not be told apart.
+  // A line with only a key has ID 1. Make that explicit, because two such lines would be ambiguous.
   const numbered = text.replace(/^([ \t]*)([\w+/=-]{32,})([ \t]*(?:#.*)?)$/gm, '$11 $2$3');
   return `${numbered}${numbered.endsWith('\n') ? '' : '\n'}${free} ${key}\n`;
 }
 
-/** Exported for tests and tools that have the text already; `path` only names it. */
+/** Exported for tests and tools that already have the text. `path` is used only in messages. */
 export function parseKeys(text: string, path: string): KeyResult {
   const keys: Key[] = [];
   const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
   for (const [index, line] of lines.entries()) {
-    const words = line.replace(/#.*/, '').trim().split(/\s+/);
-    if (words[0] === '') continue;
+    const fields = line.replace(/#.*/, '').trim().split(/\s+/);
+    if (fields[0] === '') continue;
     const where = `key file ${path}, line ${index + 1}`;
-    const [id, secret] = words.length === 1 ? ['1', words[0]] : words;
-    if (words.length > 2 || id === undefined || secret === undefined)
-      return refuse(`${where}: not ID KEY`, makeOne(path));
+    const [id, secret] = fields.length === 1 ? ['1', fields[0]] : fields;
+    if (fields.length > 2 || id === undefined || secret === undefined)
+      return refuse(`${where}: expected ID KEY`, keygenHint(path));
     if (!/^\d{1,3}$/.test(id) || Number(id) > 255)
-      return refuse(`${where}: the id must be 0 to 255`, makeOne(path));
+      return refuse(`${where}: the ID must be from 0 to 255`, keygenHint(path));
     if (keys.some((key) => key.id === Number(id)))
-      return refuse(`${where}: key ${id} is given twice`, 'number each key');
+      return refuse(`${where}: key ${id} is defined twice`, 'give each key a unique ID');
     if (secret.length < SHORTEST)
-      return refuse(`${where}: the key is shorter than ${SHORTEST} characters`, makeOne(path));
+      return refuse(`${where}: the key is shorter than ${SHORTEST} characters`, keygenHint(path));
     const bytes = decode(secret);
-    if (bytes === undefined) return refuse(`${where}: the key is neither hex nor base64`, makeOne(path));
+    if (bytes === undefined) return refuse(`${where}: the key is neither hex nor base64`, keygenHint(path));
     keys.push({ id: Number(id), secret: bytes });
   }
-  return keys.length === 0 ? refuse(`key file ${path} holds no key`, makeOne(path)) : { ok: true, keys };
+  return keys.length === 0
+    ? refuse(`key file ${path} contains no key`, keygenHint(path))
+    : { ok: true, keys };
 }
 
 function decode(secret: string): Uint8Array | undefined {
@@ -118,8 +123,8 @@ function decode(secret: string): Uint8Array | undefined {
   return new Uint8Array(Buffer.from(secret, 'base64'));
 }
 
-function makeOne(path: string): string {
-  return `make one with: picket keygen ${path}, and copy it to every node`;
+function keygenHint(path: string): string {
+  return `create one with picket keygen ${path}, and copy it to every node`;
 }
 
 function refuse(summary: string, remedy: string | Step): KeyResult {

@@ -1,6 +1,6 @@
-/** Types of resources that existing files use and this version has no agent for. */
+/** Resource types that appear in existing files but have no agent in this version. */
 
-/** Replacements for these types, for hints; empty when there is none. */
+/** The suggested replacement for each type, or an empty string if there is none. */
 export const TYPES_WITHOUT_AGENT: Readonly<Record<string, string>> = {
   'lvm-cluster': '',
   ASEHAagent: ocf('sybaseASE'),
@@ -19,19 +19,19 @@ export function primaryAttribute(type: string): string {
   return type === 'SAPDatabase' ? 'SID' : 'name';
 }
 
-/** rgmanager lets several services share resources of these types; any other would run twice. */
+/** Types that rgmanager allows several services to share. A shared resource of any other type would run twice. */
 export const SHAREABLE: ReadonlySet<string> = new Set([
   ...['clusterfs', 'gfs2', 'clvm', 'netfs', 'nfsexport', 'nfsclient', 'script', 'smb'],
 ]);
 
-/** Hint for a resource that two services define though they may share it; undefined for types that can't be shared. */
+/** The hint for a shareable resource that two services define. Undefined for types that cannot be shared. */
 export function sharingHint(type: string): string | undefined {
   return SHAREABLE.has(type)
-    ? `define it once under <resources>, and use it by <${type} ref="..."/>`
+    ? `define it once in <resources>, and refer to it with <${type} ref="..."/>`
     : undefined;
 }
 
-/** Types that must not stand directly inside a type: rgmanager's agents forbid them there. */
+/** The child types that rgmanager's agents forbid directly inside each type. */
 export const FORBIDDEN: Readonly<Record<string, readonly string[]>> = {
   ip: ['nfsclient', 'nfsexport'],
   netfs: ['nfsclient', 'nfsexport'],

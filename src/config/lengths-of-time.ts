@@ -1,4 +1,4 @@
-/** Lengths of time as an administrator reads them at night. */
+/** Formats durations so that they are easy to read at a glance. */
 import type { Millis } from '#src/host/ports.ts';
 
 /** `12 s`, `3 min`, `5 h`, `2 d`; never negative. */
@@ -11,7 +11,7 @@ export function duration(ms: Millis): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} d`;
 }
 
-/** How long something took, to a tenth of a second where that matters: `0.4 s`, `12 s`. */
+/** Formats elapsed time, with tenths of a second below 10 s: `0.4 s`, `12 s`. */
 export function took(ms: Millis): string {
   return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : duration(ms);
 }

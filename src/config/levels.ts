@@ -1,16 +1,16 @@
 /**
- * Which types start and stop before which when they stand side by side, and what may not stand inside what: the tables
- * behind order.ts. The order depends on the type of the parent.
+ * The tables for order.ts: the start and stop order of sibling resources by type, which depends on the parent's type,
+ * and the forbidden nestings.
  *
- * The sequences are those of the levels that rgmanager's agents state (service.sh, fs.sh, clusterfs.sh, nfsserver.sh,
- * nfsexport.sh). Two additions: below a service `drbd` starts first and stops last, since file systems on a replicated
- * disk need it, and `vm` starts last and stops first, since a guest needs everything else. rgmanager leaves both among
- * the other types.
+ * The sequences follow the levels declared by rgmanager's agents (service.sh, fs.sh, clusterfs.sh, nfsserver.sh,
+ * nfsexport.sh), with two additions at service level. `drbd` starts first and stops last, because file systems on a
+ * replicated disk need it. `vm` starts last and stops first, because a guest needs everything else. rgmanager treats
+ * both like any unlisted type.
  */
 
 import { FORBIDDEN } from './known-types.ts';
 
-/** Stands for all types that a sequence does not name. */
+/** A placeholder for all types that a sequence does not list. */
 const OTHERS = '*';
 
 interface Sequences {
@@ -23,20 +23,20 @@ const IN_A_SERVICE: Sequences = {
     ...['drbd', 'lvm', 'fs', 'clusterfs', 'netfs', 'nfsexport', 'nfsclient', 'ip', 'smb', 'script'],
     ...[OTHERS, 'vm'],
   ],
-  // Not quite the reverse: clients are to lose the address before the Samba server behind it goes.
+  // This is not the exact reverse, because the address must go down before the Samba server that uses it.
   stop: [
     ...['vm', OTHERS],
     ...['script', 'ip', 'smb', 'nfsclient', 'nfsexport', 'netfs', 'clusterfs', 'fs', 'lvm', 'drbd'],
   ],
 };
 
-/** fs and clusterfs share a level inside a file system: rgmanager takes fs first, both to start and to stop. */
+/** Inside a file system, fs and clusterfs share a level. rgmanager handles fs first on both start and stop. */
 const IN_A_FILE_SYSTEM: Sequences = {
   start: ['fs', 'clusterfs', 'nfsexport', OTHERS],
   stop: [OTHERS, 'nfsexport', 'fs', 'clusterfs'],
 };
 
-/** Exports start before the address by which clients find them, and stop after it. */
+/** Exports start before the address that clients use, and stop after it. */
 const IN_AN_NFS_SERVER: Sequences = { start: ['nfsclient', 'ip', OTHERS], stop: [OTHERS, 'ip', 'nfsclient'] };
 
 const IN_AN_EXPORT: Sequences = { start: ['nfsclient', OTHERS], stop: [OTHERS, 'nfsclient'] };
@@ -52,7 +52,7 @@ const SEQUENCES: ReadonlyMap<string, Sequences> = new Map([
   ['bind-mount', IN_AN_EXPORT],
 ]);
 
-/** Types that do the same job are one type to the order. */
+/** Equivalent types share a position in the order. */
 const LIKE: ReadonlyMap<string, string> = new Map([
   ['gfs2', 'clusterfs'],
   ['clvm', 'lvm'],
@@ -60,8 +60,8 @@ const LIKE: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The place of a type among its siblings: lower comes earlier, equal places keep the order of the file.
- * `parent` is the type that they stand in, `service` for those at the top.
+ * Returns the position of a type among its siblings. Lower positions come first, and equal ones keep the file order.
+ * `parent` is the enclosing type, or `service` at the top level.
  */
 export function placeOf(op: 'start' | 'stop', type: string, parent: string): number {
   const sequence = (SEQUENCES.get(LIKE.get(parent) ?? parent) ?? ANYWHERE)[op];
@@ -69,7 +69,7 @@ export function placeOf(op: 'start' | 'stop', type: string, parent: string): num
   return place < 0 ? sequence.indexOf(OTHERS) : place;
 }
 
-/** Whether rgmanager never starts or stops such a child, nor what is inside it. The check of cluster.xml refuses it. */
+/** Whether rgmanager silently skips such a child and its descendants. Validation of cluster.xml rejects it. */
 export function isForbidden(type: string, parent: string): boolean {
   return FORBIDDEN[parent]?.includes(type) ?? false;
 }

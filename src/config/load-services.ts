@@ -1,6 +1,6 @@
 /**
- * Reads the services of a file, for tools that show or try them. The file may lack what only a cluster needs (nodes,
- * links, fencing), like one that is being written, or a cluster.conf that is not converted yet.
+ * Reads only the services of a file, for tools that display or test them. The file may lack nodes, links and fencing,
+ * as in a draft or an unconverted cluster.conf.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
@@ -17,18 +17,18 @@ import { secretAttributes } from './secrets/secrets.ts';
 import { suggestion } from './suggest.ts';
 
 export interface ServicesOfFile {
-  /** The cluster's name; empty when the file gives none. */
+  /** The cluster name, or an empty string if the file has none. */
   readonly cluster: string;
   /** Names of the nodes, if the file has any. */
   readonly nodes: readonly string[];
   /** Services that could be read; a resource or service with an error may be missing. */
   readonly services: readonly ServiceConfig[];
-  /** Problems of `<rm>` alone, in the order of the file. With `complete` false the file is no XML or no cluster.xml. */
+  /** Problems in `<rm>` only, in file order. If `complete` is false, the file is not XML or not a cluster.xml. */
   readonly problems: readonly ConfigProblem[];
   readonly complete: boolean;
 }
 
-/** Pure; never throws. `file` only names the text in the problems. */
+/** Never throws. `file` is used only in problem messages. */
 export function loadServices(text: string, file: string, agents: AgentRegistry): ServicesOfFile {
   const { root, problems: broken } = parseXml(text, file);
   const empty = { cluster: '', nodes: [], services: [], complete: false };
@@ -36,7 +36,7 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
   const problems = createProblems(file);
   if (root.name !== 'cluster') {
     const hint = suggestion(root.name, ['cluster']);
-    problems.error(root, `the first element must be <cluster>, not <${root.name}>`, hint);
+    problems.error(root, `the root element must be <cluster>, not <${root.name}>`, hint);
     return { ...empty, problems: [...broken, ...problems.list] };
   }
   const nodes = namesOf(root, 'clusternodes', 'clusternode');
@@ -48,7 +48,7 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
     readingOf(root),
     problems,
   );
-  // Report masked secrets: an agent would be tried with `***` for its password.
+  // Report masked secrets, because an agent would otherwise be tested with `***` as its password.
   const hidden = unmask(text, file, undefined, secretAttributes(agents)).problems;
   const ofServices = hidden.filter(({ path }) => path.startsWith('/cluster/rm/'));
   const all = sortProblems([...broken, ...problems.list, ...ofServices]);
@@ -56,7 +56,7 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
   return { cluster, nodes, services, problems: discreetProblems(all, text, agents), complete: true };
 }
 
-/** The nodes of the file; undefined when it has none, and any name may be a node's. */
+/** Returns undefined if the file defines no nodes, in which case any node name is accepted. */
 function knownNodes(root: XmlElement, names: readonly string[]): readonly NodeConfig[] | undefined {
   if (inside(root, 'clusternodes').length === 0) return undefined;
   return names.map((name, index) => ({ id: index + 1, name, votes: 1, addresses: [], fence: [] }));
@@ -73,9 +73,9 @@ function inside(element: XmlElement, name: string): readonly XmlElement[] {
 }
 
 /**
- * `<service ref="web">` with `<service name="web"/>` under `<resources>`: rgmanager takes it, though only its own test
- * suite uses it. For reading such files leniently; a cluster.xml says it in one place. `<rm>` with such services and
- * guests written out where they are used. References to nothing stay as they are.
+ * Inlines services and guests that are used as `<service ref="web">` and defined in `<resources>`. rgmanager accepts
+ * this form, although only its own test suite uses it. It is supported only here, for lenient reading, and is not
+ * valid in cluster.xml. Unresolved references are left unchanged.
  */
 function writeOutReferences(rm: XmlElement): XmlElement {
   const definitions = rm.children

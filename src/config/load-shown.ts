@@ -1,4 +1,4 @@
-/** Reads a cluster.xml that a person hands in: it may be what `picket config show` printed, without its secrets. */
+/** Reads a cluster.xml provided by an operator, which may be `picket config show` output with masked secrets. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { type LoadResult, loadConfig } from './load.ts';
 import { sortProblems } from './problems.ts';
@@ -6,13 +6,13 @@ import { unmask } from './secrets/masked.ts';
 import { MASK, secretAttributes } from './secrets/secrets.ts';
 
 export interface ShownResult extends LoadResult {
-  /** The text with the secrets of the version in force. */
+  /** The text with the secrets restored from the active version. */
   readonly text: string;
-  /** Whether the given text held masked values. */
+  /** Whether the input contained masked values. */
   readonly masked: boolean;
 }
 
-/** As loadConfig; see {@link unmask} for `inForce`. All places are those of the given text. */
+/** Like loadConfig. See {@link unmask} for `inForce`. All positions refer to the input text. */
 export function loadShown(
   given: string,
   file: string,

@@ -1,4 +1,4 @@
-/** Reads cluster.xml from text to configuration, for the daemon and `picket check` alike. */
+/** Parses cluster.xml into a configuration, for both the daemon and `picket check`. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
@@ -29,20 +29,20 @@ import { suggestion } from './suggest.ts';
 import { readWitness } from './witness.ts';
 
 export interface LoadResult {
-  /** Undefined exactly when `problems` holds an error. */
+  /** Undefined if and only if `problems` contains an error. */
   readonly config: ClusterConfig | undefined;
-  /** Problems in the order of the file. */
+  /** Problems in file order. */
   readonly problems: readonly ConfigProblem[];
-  /** Undefined when the file is not even a `<cluster>`. */
+  /** Undefined if the root element is not `<cluster>`. */
   readonly fencePlaces: FencePlaces | undefined;
-  /** The file's first element, where it could be parsed. */
+  /** The root element, if it could be parsed. */
   readonly root?: XmlElement;
 }
 
 /**
- * Pure; never throws. `file` only names the text in the problems. All problems are reported at once. `isNew`: the file
- * is to come into force. Settings that would cut a host off later are errors then, and warnings in a file that is in
- * force.
+ * Never throws, and reports all problems in one pass. `file` is used only in problem messages. `isNew` means that the
+ * file is about to be applied. Settings that could later cut off a host are errors in a new file, but only warnings in
+ * the active one.
  */
 export function loadConfig(text: string, file: string, agents: AgentRegistry, isNew = false): LoadResult {
   const xml = parseXml(text, file);
@@ -68,12 +68,12 @@ function readCluster(
 ): { readonly config: ClusterConfig; readonly fencePlaces: FencePlaces } | undefined {
   if (cluster.name !== 'cluster') {
     const hint = suggestion(cluster.name, ['cluster']);
-    problems.structural(cluster, `the first element must be <cluster>, not <${cluster.name}>`, hint);
+    problems.structural(cluster, `the root element must be <cluster>, not <${cluster.name}>`, hint);
     return undefined;
   }
   const attributes = readAttributes(cluster, '<cluster>', problems, CLUSTER);
   const name = attributes.name() ?? '';
-  const given = attributes.required('config_version', 'write config_version="1"');
+  const given = attributes.required('config_version', 'add config_version="1"');
   const version = given === undefined ? 0 : attributes.integer('config_version', 0);
   attributes.finish();
 
@@ -113,11 +113,11 @@ function readCluster(
   const used = { nodes, services: rm.services };
   checkAddresses({ cluster, config: used, uses: fence.uses, agents, report: dangerous });
   checkSharedStorage({ cluster, config: { ...used, name, fencing }, agents, report: dangerous });
-  const speech = { ...heartbeat, restartHold, links };
+  const heartbeatConfig = { ...heartbeat, restartHold, links };
   const config = {
     name,
     version,
-    heartbeat: speech,
+    heartbeat: heartbeatConfig,
     quorum,
     nodes,
     fencing,
@@ -136,21 +136,21 @@ function reportUnused(
   problems: Problems,
 ): void {
   for (const { name, element } of devices.values()) {
-    if (!used.has(name)) problems.warning(element, `fencedevice "${name}": no node uses it`);
+    if (!used.has(name)) problems.warning(element, `fencedevice "${name}" is not used by any node`);
   }
 }
 
-/** Shortest deadtime that is suggested: three of the usual keepalives. */
+/** The shortest deadtime to suggest: three times the default keepalive. */
 const SHORTEST_WAIT = 3_000;
 
-/** Corosync's token, in ms, is the wait that Picket calls deadtime. */
+/** Corosync's token timeout, in ms, corresponds to Picket's deadtime. */
 function reportToken(cluster: XmlElement, problems: Problems): void {
   const totem = cluster.children.find(({ name }) => name === 'totem');
   const token = totem?.attributes.get('token');
   if (totem === undefined || token === undefined || !/^[1-9]\d{2,6}$/.test(token.value.trim())) return;
-  const message = `<totem>: token="${token.value}" is not used: that wait is deadtime of <heartbeat>`;
+  const message = `<totem>: token="${token.value}" is ignored: set deadtime on <heartbeat> instead`;
   const wait = Number(token.value);
-  const same = wait < SHORTEST_WAIT ? '' : `the same is deadtime="${formatDuration(wait)}"; `;
-  const hint = `${same}10s when it says none`;
+  const same = wait < SHORTEST_WAIT ? '' : `the equivalent is deadtime="${formatDuration(wait)}"; `;
+  const hint = `${same}the default is 10s`;
   problems.warning({ at: token.at, path: totem.path }, message, hint);
 }

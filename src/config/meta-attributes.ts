@@ -1,4 +1,4 @@
-/** Attributes that begin with `__`: what a failure of one resource means for the rest of its service. */
+/** Attributes with the `__` prefix, which control how a resource failure affects the rest of its service. */
 
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
@@ -11,7 +11,7 @@ export type Meta = Pick<
   'independent' | 'maxRestarts' | 'restartExpireTime' | 'maxFailures' | 'failureExpireTime'
 >;
 
-/** Values of an element; each is undefined when the element does not give it. */
+/** The values set on one element. Each is undefined if the element omits it. */
 type GivenMeta = { readonly [K in keyof Meta]: Meta[K] | undefined };
 
 const COUNTERS = [
@@ -32,7 +32,7 @@ export function readMeta(attributes: Attributes): GivenMeta {
   return given;
 }
 
-/** Values given where a resource is used win over those of its definition. */
+/** Values set where a resource is used override those in its definition. */
 export function mergeMeta(defaults: Meta, ...given: readonly GivenMeta[]): Meta {
   return given.reduce<Meta>(
     (meta, more) => ({
@@ -46,7 +46,7 @@ export function mergeMeta(defaults: Meta, ...given: readonly GivenMeta[]): Meta 
   );
 }
 
-/** Warns of counters that have no effect. `attributes`: of the element where the resource is used. */
+/** Warns about counters that have no effect. `attributes` belongs to the element that uses the resource. */
 export function warnAboutCounters(attributes: Attributes, meta: Meta): void {
   const { maxRestarts, restartExpireTime, maxFailures, failureExpireTime } = meta;
   const pairs = [
@@ -57,10 +57,14 @@ export function warnAboutCounters(attributes: Attributes, meta: Meta): void {
     const [counter = '', window = ''] = COUNTERS[index] ?? [];
     if (count > 0 === time > 0) continue;
     const [alone, other] = count > 0 ? [counter, window] : [window, counter];
-    attributes.warning(alone, `${alone} has no effect without ${other}`, `give both, above 0`);
+    attributes.warning(
+      alone,
+      `${alone} has no effect without ${other}`,
+      `set both to a value greater than 0`,
+    );
   }
   if (maxRestarts > 0 && restartExpireTime > 0 && meta.independent === 'no') {
-    const hint = 'add __independent_subtree="1", or use max_restarts of the service';
+    const hint = 'add __independent_subtree="1", or set max_restarts on the service';
     attributes.warning('__max_restarts', '__max_restarts has no effect without __independent_subtree', hint);
   }
 }
@@ -69,7 +73,7 @@ export function acceptMeta(attributes: Attributes): void {
   attributes.accept(...Object.keys(META_ATTRIBUTES));
 }
 
-/** rgmanager takes 1 and yes, 2 and non-critical. */
+/** rgmanager accepts 1, yes, 2 and non-critical. */
 function readIndependent(attributes: Attributes): Meta['independent'] | undefined {
   const name = '__independent_subtree';
   const value = attributes.text(name)?.toLowerCase();

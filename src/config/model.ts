@@ -1,6 +1,6 @@
 /**
- * cluster.xml as the rest of Picket sees it: checked, with defaults filled in, references resolved, units applied.
- * Plain data, the same on every node that read the same file.
+ * The validated form of cluster.xml, with defaults filled in, references resolved and units converted.
+ * It is plain data, and is identical on every node that read the same file.
  */
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
@@ -8,7 +8,7 @@ import type { Millis } from '#src/host/ports.ts';
 
 export interface ClusterConfig {
   readonly name: string;
-  /** config_version: only grows. */
+  /** config_version, which only increases. */
   readonly version: number;
   readonly heartbeat: HeartbeatConfig;
   readonly quorum: QuorumConfig;
@@ -18,38 +18,38 @@ export interface ClusterConfig {
   /** Absent without a `<watchdog>`. */
   readonly watchdog?: WatchdogConfig;
   readonly domains: readonly FailoverDomain[];
-  /** Services and guests, in the order of the file; one with `instances="all"` is one for each of its nodes. */
+  /** Services and guests in file order. A service with `instances="all"` has one entry per node. */
   readonly services: readonly ServiceConfig[];
-  /** Checks of the nodes' health, in the order of the file. */
+  /** Node health checks in file order. */
   readonly health: readonly HealthCheck[];
-  /** Programs and addresses that are told of events, in the order of the file; absent without any. */
+  /** Programs and URLs that receive events, in file order. Absent if there are none. */
   readonly notify?: readonly NotifyConfig[];
-  /** `status_poll_interval` of existing files, which has no effect: every resource has a timer of its own. */
+  /** `status_poll_interval` from existing files. It has no effect, because every resource has its own timer. */
   readonly statusPollInterval: Millis;
-  /** Operations that one node carries out at a time. */
+  /** The maximum number of concurrent operations on one node. */
   readonly maxParallel: number;
 }
 
-/** A program that is run, or an address that is called, for each event that it wants. */
+/** A program or URL that is called for each matching event. */
 export interface NotifyConfig {
   readonly kind: 'program' | 'url';
-  /** Absolute path; http or https. The URL may be a secret. */
+  /** An absolute path, or an http or https URL. The URL may be a secret. */
   readonly target: string;
-  /** Names of events; `fence.*`, `*`. */
+  /** Event names or patterns, such as `fence.*` and `*`. */
   readonly events: readonly string[];
-  /** Deadline for one event. */
+  /** The timeout for one notification. */
   readonly timeout: Millis;
 }
 
 /** A check of each node. A node that fails it is unhealthy for the services that need it. */
 export interface HealthCheck {
   readonly name: string;
-  /** A network interface with carrier, an address that answers to ping, a program that exits with 0. */
+  /** Checks that an interface has carrier, that an address responds to ping, or that a program exits with 0. */
   readonly kind: 'carrier' | 'ping' | 'script';
   /** The interface, the IP address, or the absolute path of the program. */
   readonly target: string;
   readonly interval: Millis;
-  /** Deadline of one check. */
+  /** The timeout for one check. */
   readonly timeout: Millis;
 }
 
@@ -58,31 +58,31 @@ export interface HeartbeatConfig {
   readonly warntime: Millis;
   readonly deadtime: Millis;
   readonly initdead: Millis;
-  /** How long others wait for a node whose daemon restarts before they call it dead; 0: as long as for any other. */
+  /** How long to wait for a node whose daemon is restarting before declaring it dead. With 0, deadtime applies. */
   readonly restartHold: Millis;
-  /** A peer whose kernel says that no daemon listens is dead after warntime already. */
+  /** Declare a peer dead after warntime if its kernel reports that the port is closed. */
   readonly fastDeath: boolean;
   /** UDP for heartbeats, TCP for sessions. */
   readonly port: number;
   /** Path of the key file. */
   readonly auth: string;
-  /** Names of the links, in the order of the file; at least one. */
+  /** Link names in file order. There is at least one. */
   readonly links: readonly string[];
-  /** Addresses outside the cluster by which one of two nodes tells whether it is the one cut off. */
+  /** External addresses that a node in a two-node cluster pings to detect whether it is isolated. */
   readonly ping: readonly string[];
 }
 
 export interface QuorumConfig {
   readonly twoNode: boolean;
-  /** Sum of the votes of the nodes and the witness unless the file says otherwise. */
+  /** Defaults to the sum of the votes of the nodes and the witness. */
   readonly expectedVotes: number;
   readonly waitForAll: boolean;
   readonly startupFencing: boolean;
-  /** How long a member without quorum keeps its services as they are. */
+  /** How long a member without quorum leaves its services unchanged. */
   readonly noQuorumGrace: Millis;
   /** After noQuorumGrace: stop the services, leave them running, or let the watchdog reset the node. */
   readonly noQuorumPolicy: 'stop' | 'freeze' | 'self-fence';
-  /** A program on a third host that gives its votes to one side. */
+  /** A program on a third host that gives its votes to one partition. */
   readonly witness: WitnessConfig | undefined;
 }
 
@@ -104,8 +104,8 @@ export interface NodeConfig {
   /** Tried in this order. Empty only with allowNone. */
   readonly fence: readonly FenceMethod[];
   /**
-   * Devices of `<unfence>`: the node itself turns them on again in each new boot, before it takes services (its disks,
-   * its network). In this order; absent without any.
+   * The `<unfence>` devices in order, or absent if there are none. After each boot, the node turns them on to regain its
+   * storage or network access before it accepts services.
    */
   readonly unfence?: readonly FenceDevice[];
 }
@@ -113,15 +113,15 @@ export interface NodeConfig {
 export interface NodeAddress {
   readonly link: string;
   readonly ip: string;
-  /** Differs from heartbeat.port only when the file says so (several nodes on one address). */
+  /** Differs from heartbeat.port only if set explicitly, for example when several nodes share an address. */
   readonly port: number;
 }
 
 export interface FenceMethod {
   readonly name: string;
-  /** Set for the method in which the node's own watchdog resets it: it has no devices, and time is the proof. */
+  /** Set for self-fencing by watchdog. The method has no devices, and elapsed time confirms the reset. */
   readonly self?: true;
-  /** Devices of the method: all must succeed, in this order. */
+  /** All devices must succeed, in this order. */
   readonly devices: readonly FenceDevice[];
 }
 
@@ -132,9 +132,9 @@ export interface FenceDevice {
   readonly agent: string;
   /** `action` of the file: `reboot`, `off` or `on`; `reboot` by default. */
   readonly action: string;
-  /** All other attributes for the agent: those of <device> win over those of <fencedevice>. May hold passwords. */
+  /** All other agent attributes. Those of <device> override those of <fencedevice>. May contain passwords. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** Deadline for one call of the agent. */
+  /** The timeout for one call to the agent. */
   readonly timeout: Millis;
 }
 
@@ -143,20 +143,20 @@ export const FENCE_LOOP_LIMIT = 3;
 
 export interface FencingConfig {
   readonly postFailDelay: Millis;
-  /** Wait before a node is fenced that a starting cluster has never seen. Absent where it is 0: see loopLimit. */
+  /** The delay before fencing a node that has not been seen since the cluster started. Absent if 0; see loopLimit. */
   readonly postJoinDelay?: Millis;
-  /** When two nodes lose each other, how long the one that should lose waits before it fences; `auto` is computed. */
+  /** How long the node with the lower fencing priority waits in a two-node fence race. `auto` calculates the delay. */
   readonly fenceDelay: Millis | 'auto';
   readonly allowNone: boolean;
   readonly checkInterval: Millis;
   /**
-   * Fences between two nodes within an hour; after more than that the one that comes back stays out. 0: never. Absent
-   * where it is FENCE_LOOP_LIMIT, so that the digest of a configuration without it is what it always was.
+   * The number of fences allowed between two nodes within an hour. Beyond that, the returning node is excluded. 0 means
+   * no limit. Absent if it equals FENCE_LOOP_LIMIT, so that the digests of existing configurations do not change.
    */
   readonly loopLimit?: number;
 }
 
-/** The device that resets a node which does not feed it. */
+/** The device that resets a node when the node stops feeding it. */
 export interface WatchdogConfig {
   readonly device: string;
   /** Whole seconds. */
@@ -178,7 +178,7 @@ export interface FailoverDomain {
 export type Recovery = 'restart' | 'relocate' | 'disable' | 'restart-disable';
 
 export interface ServiceConfig {
-  /** `service:web` or `vm:web1`: its name everywhere. */
+  /** The ID used throughout Picket: `service:web` or `vm:web1`. */
   readonly id: string;
   readonly kind: 'service' | 'vm';
   readonly name: string;
@@ -188,19 +188,19 @@ export interface ServiceConfig {
   /** 0: no limit. */
   readonly maxRestarts: number;
   readonly restartExpireTime: Millis;
-  /** Higher starts first and counts more in the two-node race. Default 0. */
+  /** A higher priority starts first and has more weight in a two-node fence race. Default 0. */
   readonly priority: number;
   readonly autoFailback: 'on' | 'off' | 'live';
   readonly failbackDelay: Millis;
   /** 1: alone on its node; 2: prefers an empty one. */
   readonly exclusive: 0 | 1 | 2;
-  /** Ids (`service:storage`) of what must be up first. One with instances means its instance on the same node. */
+  /** IDs of the services that must be up first. A service with instances means its instance on the same node. */
   readonly depend: readonly string[];
-  /** `hard`: on the same node, and stops with it; `soft`: must be up somewhere for a start. */
+  /** `hard`: runs on the same node and stops with the dependency. `soft`: the dependency must be up on any node. */
   readonly dependMode: 'hard' | 'soft';
   /** The only node that may run the service: set for an instance, whose id is `service:storage@node1`. */
   readonly only: number | undefined;
-  /** Id of the service that this is an instance of: `service:storage`. */
+  /** The ID of the service that this is an instance of: `service:storage`. */
   readonly instanceOf: string | undefined;
   /** Name of a group of services that never share a node. */
   readonly keepApart: string | undefined;
@@ -208,9 +208,9 @@ export interface ServiceConfig {
   readonly keepTogether: string | undefined;
   /** Names of health checks that its node must pass. */
   readonly needs: readonly string[];
-  /** How much load the service is for a node. Default 1. */
+  /** The load that the service puts on a node. Default 1. */
   readonly weight: number;
-  /** Top-level resources of the tree, in the order of the file. For kind `vm`: one resource of type vm. */
+  /** Top-level resources in file order. For kind `vm`, a single resource of type vm. */
   readonly resources: readonly ResourceConfig[];
 }
 
@@ -219,21 +219,21 @@ export interface ResourceConfig {
   readonly name: string;
   /** `type:name`. */
   readonly id: string;
-  /** Attributes for the agent, as written; references resolved, without name, ref and the structural ones. */
+  /** Agent attributes as written, with references resolved. Excludes name, ref and structural attributes. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly actions: readonly ActionOverride[];
-  /** `restart`: its failure restarts only it and what is inside; `non-critical`: it is left stopped instead. */
+  /** `restart`: a failure restarts only this subtree. `non-critical`: the subtree stays stopped instead. */
   readonly independent: 'no' | 'restart' | 'non-critical';
-  /** Restarts of an independent resource within `restartExpireTime`. Both above 0 to count, else there is no limit. */
+  /** Restarts of an independent resource allowed within `restartExpireTime`. No limit unless both are above 0. */
   readonly maxRestarts: number;
   readonly restartExpireTime: Millis;
-  /** Failed checks within `failureExpireTime` that pass for healthy. Both above 0 to count, else none does. */
+  /** Monitor failures tolerated within `failureExpireTime`. None are tolerated unless both are above 0. */
   readonly maxFailures: number;
   readonly failureExpireTime: Millis;
   readonly children: readonly ResourceConfig[];
 }
 
-/** `<action name="status" depth="*" interval="30" timeout="10"/>`: replaces what the agent says of itself. */
+/** `<action name="status" depth="*" interval="30" timeout="10"/>`: overrides the agent's default timing. */
 export interface ActionOverride {
   /** start, stop, monitor (rgmanager's `status` is read as monitor) ... */
   readonly name: string;
@@ -242,7 +242,7 @@ export interface ActionOverride {
   readonly timeout: Millis | undefined;
 }
 
-/** A problem in the file, with its place and the way out. */
+/** A problem in the file, with its location and remedy. */
 export interface ConfigProblem {
   readonly severity: 'error' | 'warning';
   readonly file: string;
@@ -254,7 +254,7 @@ export interface ConfigProblem {
   readonly message: string;
   /** The allowed values, or what to do. */
   readonly hint: string | undefined;
-  /** Set on an error of form, which the schema finds too. */
+  /** Set for a structural error, which the schema also detects. */
   readonly structural?: true;
   /** Set by every host check, except in released versions. */
   readonly area?: Area;

@@ -1,13 +1,13 @@
-/** The message about a service that cluster.xml does not have. Pure. */
+/** The message for a service that is not defined in cluster.xml. */
 import { nearest } from './suggest.ts';
 
 /** `id` includes the type: `service:web`. */
 export function noSuchService(id: string, services: readonly Named[]): string {
   const meant = serviceNear(id, services);
-  return `there is no ${id} in cluster.xml${meant === undefined ? '' : `: did you mean ${meant}?`}`;
+  return `${id} is not defined in cluster.xml${meant === undefined ? '' : `; did you mean ${meant}?`}`;
 }
 
-/** The service that was probably meant, if any: of another type or without one (`web0` for `vm:web0`), or misspelt. */
+/** Suggests a service for a name that is misspelled, has the wrong type, or has none (`web0` for `vm:web0`). */
 export function serviceNear(id: string, services: readonly Named[]): string | undefined {
   const ids = services.map((one) => one.instanceOf ?? one.id);
   const byName = new Map(ids.map((one) => [nameOf(one), one]));

@@ -1,4 +1,4 @@
-/** Gives each node one address per link. Names are never looked up: DNS may change or fail just when nodes are lost. */
+/** Assigns each node one address per link. Host names are never resolved, because DNS may fail along with a node. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Position } from '#src/config/xml/positions.ts';
@@ -14,9 +14,9 @@ import { suggestion } from './suggest.ts';
 
 interface AddressDraft {
   readonly at: Position;
-  /** Undefined stands for the only link. */
+  /** Undefined if there is only one link. */
   readonly link: string | undefined;
-  /** Undefined when the file gives no IP address; that is reported already. */
+  /** Undefined if the file has no valid IP address, which has already been reported. */
   readonly ip: string | undefined;
   readonly port: number;
 }
@@ -31,7 +31,7 @@ export interface NodeDraft {
 const DEFAULT_LINK = 'default';
 const ALTNAME_LINK = 'altname';
 
-/** Reads a node's addresses: `<address>` or the attribute, and lists in `<heartbeat>`; its name only without these. */
+/** Reads addresses from `<address>`, the attribute and the `<heartbeat>` lists. Falls back to the node's name. */
 export function readAddresses(
   element: XmlElement,
   node: Attributes,
@@ -54,7 +54,7 @@ export function readAddresses(
   const named = canonicalIp(name);
   for (const child of children.altname) readAltname(child, node.label, problems);
   if (given !== undefined && addresses.length > 0) {
-    node.error('address', 'the attribute address and <address> are both given', 'keep one of them');
+    node.error('address', 'the address attribute and <address> cannot both be used', 'keep one of them');
   } else if (given !== undefined) {
     addresses.push({ at: element.at, link: undefined, ip: readIp(node, 'address'), port });
   }
@@ -80,8 +80,8 @@ function readIp(attributes: Attributes, name: string): string | undefined {
   const ip = canonicalIp(value);
   const why = ip === undefined ? undefined : unusableIp(ip);
   if (ip === undefined)
-    attributes.error(name, `${name} must be an IP address, not "${value}"`, 'names are not looked up');
-  else if (why !== undefined) attributes.error(name, `a node can't have the address ${value}: ${why}`);
+    attributes.error(name, `${name} must be an IP address, not "${value}"`, 'host names are not resolved');
+  else if (why !== undefined) attributes.error(name, `a node cannot use the address ${value}: ${why}`);
   return why === undefined ? ip : undefined;
 }
 
@@ -121,16 +121,16 @@ function pick(
     );
   }
   if (first !== undefined) return first.ip === undefined ? [] : [{ link, ip: first.ip, port: first.port }];
-  // A link that is misspelt, or not declared, has its own error.
+  // A misspelled or undeclared link is reported separately.
   if (draft.addresses.some((address) => address.link === undefined || !links.includes(address.link)))
     return [];
   if (links.length > 1) {
-    const hint = `add <address link="${link}" ip="..."/>; names are not looked up`;
+    const hint = `add <address link="${link}" ip="..."/>; host names are not resolved`;
     problems.error(draft.element, `node "${draft.name}" has no address for link "${link}"`, hint);
     return [];
   }
   const list = drafts.filter(({ addresses }) => addresses.length === 0).map(({ name }) => `${name}=IP`);
-  const hint = `add address="IP" to each node, or addresses="${list.join(' ')}" to <heartbeat>; names are not looked up`;
+  const hint = `add address="IP" to each node, or addresses="${list.join(' ')}" to <heartbeat>; host names are not resolved`;
   problems.error(draft.element, `node "${draft.name}" has no address`, hint);
   return [];
 }
@@ -145,7 +145,11 @@ function reportUnknownLinks(
     const place = { at, path: draft.element.path };
     if (link === undefined) {
       if (links.length > 1)
-        problems.error(place, `node "${draft.name}": which link is this address for?`, suggestion('', links));
+        problems.error(
+          place,
+          `node "${draft.name}": this address must specify its link`,
+          suggestion('', links),
+        );
     } else if (!links.includes(link)) {
       const hint = declared ? suggestion(link, links) : `add <link name="${link}"/> to <heartbeat>`;
       problems.error(place, `node "${draft.name}": link "${link}" is not declared in <heartbeat>`, hint);
@@ -153,7 +157,7 @@ function reportUnknownLinks(
   }
 }
 
-/** Reads cman's second ring: it becomes a second link when every node has one with an IP address. */
+/** Reads cman's second ring. It becomes a second link if every node has an `<altname>` with an IP address. */
 function readAltnames(drafts: readonly NodeDraft[]): readonly string[] | undefined {
   const ips = drafts.map(({ altnames }) => {
     const ip = canonicalIp(altnames[0]?.attributes.get('name')?.value.trim() ?? '');
@@ -165,10 +169,10 @@ function readAltnames(drafts: readonly NodeDraft[]): readonly string[] | undefin
 
 function reportAltnames(drafts: readonly NodeDraft[], problems: Problems): void {
   for (const element of drafts.flatMap((draft) => draft.altnames)) {
-    const hint = 'a second <link name="..." addresses="NODE=IP NODE=IP"/> in <heartbeat> says the same';
+    const hint = 'use a second <link name="..." addresses="NODE=IP NODE=IP"/> in <heartbeat> instead';
     problems.warning(
       element,
-      '<altname> is ignored: it is honoured only when each node has one with an IP address',
+      '<altname> is ignored: it applies only if no <link> is declared and every node has one with an IP address',
       hint,
     );
   }
@@ -187,8 +191,12 @@ export function checkUniqueAddresses(
         const at =
           draft.addresses.find((address) => address.ip === ip && address.port === port)?.at ??
           draft.element.at;
-        const message = `node "${draft.name}": address ${ip} is taken by ${owner}`;
-        problems.error({ at, path: draft.element.path }, message, 'each node needs its own on each link');
+        const message = `node "${draft.name}": address ${ip} is already used by ${owner}`;
+        problems.error(
+          { at, path: draft.element.path },
+          message,
+          'each node needs a unique address on each link',
+        );
       } else owners.set(`${ip} ${port}`, `node "${draft.name}", link "${link}"`);
     }
   }

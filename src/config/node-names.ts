@@ -1,10 +1,10 @@
-/** Finds the node that a name means. cman and rgmanager compared names of nodes without regard to case, as DNS does. */
+/** Finds nodes by name. Like DNS, cman and rgmanager compared node names case-insensitively. */
 
 interface Named {
   readonly name: string;
 }
 
-/** The node of that name; undefined without one. An exact match comes first. */
+/** An exact match takes precedence over a case-insensitive one. */
 export function findNode<N extends Named>(nodes: readonly N[], wanted: string): N | undefined {
   return nodes.find(({ name }) => name === wanted) ?? nodes.find(({ name }) => isSameNode(name, wanted));
 }
@@ -13,18 +13,18 @@ export function isSameNode(one: string, other: string): boolean {
   return one.toLowerCase() === other.toLowerCase();
 }
 
-/** Whether two names are the same host's, with or without the domain at either of them. */
+/** Whether two names refer to the same host, ignoring their domains. */
 export function isSameHost(one: string, other: string): boolean {
   return isSameNode(one.split('.')[0] ?? one, other.split('.')[0] ?? other);
 }
 
-/** The node of exactly that name, or else all that differ only in the domain. */
+/** Returns the node with that name, or else all nodes whose names differ only in the domain. */
 export function nodesOfHost<N extends Named>(nodes: readonly N[], hostname: string): readonly N[] {
   const exact = findNode(nodes, hostname);
   return exact === undefined ? nodes.filter(({ name }) => isSameHost(name, hostname)) : [exact];
 }
 
-/** The node on the host of that name, where only one can be meant. */
+/** Returns the node for a host name, if the match is unambiguous. */
 export function nodeOfHost<N extends Named>(nodes: readonly N[], hostname: string): N | undefined {
   const found = nodesOfHost(nodes, hostname);
   return found.length === 1 ? found[0] : undefined;

@@ -1,4 +1,4 @@
-/** `<clusternodes>`: who is in the cluster, under which addresses, and how each is fenced. */
+/** `<clusternodes>`: the cluster's nodes, their addresses and their fence methods. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { type ListedAddress, reportStrangers } from './address-lists.ts';
@@ -11,23 +11,23 @@ import type { HeartbeatConfig, NodeConfig } from './model.ts';
 import { checkUniqueAddresses, type NodeDraft, readAddresses, resolveAddresses } from './node-addresses.ts';
 import type { Problems } from './problems.ts';
 
-/** Most nodes that a cluster has been tried with. */
-const TRIED_NODES = 32;
+/** The largest number of nodes that has been tested. */
+const TESTED_NODES = 32;
 
-/** `links` are the file's, or `default` (and `altname`) when it names none. */
+/** If the file defines no links, `links` is `default`, plus `altname` where applicable. */
 export function readNodes(
   element: XmlElement | undefined,
   cluster: XmlElement,
-  speech: { readonly heartbeat: HeartbeatConfig; readonly listed: readonly ListedAddress[] },
+  network: { readonly heartbeat: HeartbeatConfig; readonly listed: readonly ListedAddress[] },
   fence: FenceContext,
 ): { readonly nodes: readonly NodeConfig[]; readonly links: readonly string[] } {
   const { problems } = fence;
-  const { heartbeat, listed } = speech;
+  const { heartbeat, listed } = network;
   if (element === undefined) {
     problems.structural(
       cluster,
       '<clusternodes> is missing',
-      'it lists the nodes: <clusternode name="..." nodeid="1">',
+      'list the nodes in it as <clusternode name="..." nodeid="1">',
     );
     return { nodes: [], links: heartbeat.links };
   }
@@ -46,17 +46,20 @@ export function readNodes(
     const id = readId(attributes, freeIds);
     const votes = attributes.integer('votes', 1);
     const children = readChildren(child, CLUSTERNODE, problems);
-    const draft = readAddresses(child, attributes, children, speech, problems);
+    const draft = readAddresses(child, attributes, children, network, problems);
     attributes.finish();
     const methods = readFence(child, draft.name, children.fence, fence);
     const unfence = readUnfence(draft.name, children.unfence, fence);
     reportNotGivenBack(child, { fence: methods, unfence }, problems);
-    // Keep the node in spite of errors, so that references to it are not reported too.
+    // Keep a node that has errors, so that references to it cause no further errors.
     drafts.push({ ...draft, id: id ?? 0, votes, fence: methods, ...(unfence.length > 0 && { unfence }) });
   }
-  if (clusternode.length === 0) problems.structural(element, '<clusternodes> holds no node');
-  if (clusternode.length > TRIED_NODES) {
-    problems.warning(element, `${clusternode.length} nodes: more than ${TRIED_NODES} have not been tried`);
+  if (clusternode.length === 0) problems.structural(element, '<clusternodes> contains no nodes');
+  if (clusternode.length > TESTED_NODES) {
+    problems.warning(
+      element,
+      `${clusternode.length} nodes: clusters with more than ${TESTED_NODES} are untested`,
+    );
   }
   checkUnique(drafts, problems);
   const names = drafts.map(({ name }) => name);
@@ -70,14 +73,14 @@ export function readNodes(
   return { nodes: nodes.toSorted((a, b) => a.id - b.id), links };
 }
 
-/** Reads nodeid. A node without one is told a free id, each a different one. */
+/** Reads nodeid. If it is missing, the hint suggests a different free ID for each node. */
 function readId(attributes: Attributes, free: Iterator<number>): number | undefined {
   if (attributes.text('nodeid') !== undefined) return attributes.integer('nodeid', undefined);
-  attributes.required('nodeid', `write nodeid="${free.next().value}"`);
+  attributes.required('nodeid', `add nodeid="${free.next().value}"`);
   return undefined;
 }
 
-/** Free ids, the lowest first. */
+/** Yields the free IDs in ascending order. */
 function* idsNotIn(nodes: readonly XmlElement[]): Generator<number, number> {
   const taken = new Set(nodes.map(({ attributes }) => Number(attributes.get('nodeid')?.value)));
   let id = 0;
@@ -97,15 +100,15 @@ function checkUnique(drafts: readonly (NodeDraft & Pick<NodeConfig, 'id'>)[], pr
     if (sameId === undefined) ids.set(id, draft);
     else if (id !== 0) {
       const at = element.attributes.get('nodeid')?.at ?? element.at;
-      const message = `node "${name}": nodeid ${id} is taken by node "${sameId.name}" in line ${sameId.element.at.line}`;
-      problems.error({ at, path: element.path }, message, 'each node needs its own');
+      const message = `node "${name}": nodeid ${id} is already used by node "${sameId.name}" on line ${sameId.element.at.line}`;
+      problems.error({ at, path: element.path }, message, 'each node needs a unique nodeid');
     }
     if (sameName === undefined) names.set(name.toLowerCase(), draft);
     else if (name !== '') {
       const at = element.attributes.get('name')?.at ?? element.at;
       problems.error(
         { at, path: element.path },
-        `node "${name}": the name is taken in line ${sameName.element.at.line}`,
+        `node "${name}": the name is already used on line ${sameName.element.at.line}`,
       );
     }
   }

@@ -1,4 +1,4 @@
-/** `<notify>`: programs to run and addresses to call when something happens. */
+/** `<notify>`: programs and URLs that receive events. */
 
 import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -10,11 +10,11 @@ import type { Problems } from './problems.ts';
 import { didYouMean } from './suggest.ts';
 
 const TIMEOUT = 10_000;
-/** Form of a name or pattern of events: `node.lost`, `fence.*`, `*`. */
+/** The syntax of an event name or pattern: `node.lost`, `fence.*`, `*`. */
 const PATTERN = /^(?:\*|[a-z-]+(?:\.[a-z-]+)?|[a-z-]+\.\*)$/;
 /** All names and patterns that select an event. */
-const ASKED_FOR = ['*', ...new Set(EVENT_NAMES.map((name) => name.replace(/\..*/, '.*'))), ...EVENT_NAMES];
-const EXAMPLES = 'node.*, fence.*, service.failed, quorum.lost ...; docs/events.md has them all';
+const SELECTORS = ['*', ...new Set(EVENT_NAMES.map((name) => name.replace(/\..*/, '.*'))), ...EVENT_NAMES];
+const EXAMPLES = 'e.g. node.*, fence.*, service.failed, quorum.lost; see docs/events.md for the full list';
 
 export function readNotify(elements: readonly XmlElement[], problems: Problems): readonly NotifyConfig[] {
   return elements.flatMap((element): readonly NotifyConfig[] => {
@@ -32,24 +32,28 @@ function readEvents(attributes: Attributes): readonly string[] {
   const events = attributes.required('events')?.split(/[\s,]+/) ?? [];
   const wrong = events.find((event) => !PATTERN.test(event));
   if (wrong !== undefined) {
-    attributes.error('events', `"${wrong}" is no name of an event`, didYouMean(wrong, ASKED_FOR) ?? EXAMPLES);
+    attributes.error(
+      'events',
+      `"${wrong}" is not a valid event name`,
+      didYouMean(wrong, SELECTORS) ?? EXAMPLES,
+    );
     return events;
   }
-  // Only a warning: clusters run with such files, and a later version may have more events.
+  // This is only a warning, because clusters already run with such files, and a later version may add events.
   for (const event of new Set(events)) {
-    if (ASKED_FOR.includes(event)) continue;
-    const message = `no event is called "${event}": nobody will be told of it`;
+    if (SELECTORS.includes(event)) continue;
+    const message = `unknown event "${event}" never triggers a notification`;
     attributes.warning('events', message, hintFor(event));
   }
   return events;
 }
 
 function hintFor(event: string): string {
-  if (ASKED_FOR.includes(`${event}.*`)) return `did you mean "${event}.*"?`;
+  if (SELECTORS.includes(`${event}.*`)) return `did you mean "${event}.*"?`;
   const [about = ''] = event.split('.');
   const alike = EVENT_NAMES.filter((name) => name.startsWith(`${about}.`));
-  const all = alike.length === 0 ? EXAMPLES : `there are ${alike.join(', ')}`;
-  return didYouMean(event, ASKED_FOR) ?? all;
+  const all = alike.length === 0 ? EXAMPLES : `available: ${alike.join(', ')}`;
+  return didYouMean(event, SELECTORS) ?? all;
 }
 
 function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target'> | undefined {
@@ -58,23 +62,31 @@ function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target
   if (program !== undefined && !program.startsWith('/'))
     attributes.wrong('program', `program must be an absolute path, not "${program}"`);
   if (program !== undefined && url !== undefined) {
-    attributes.error('url', 'program and url are both given', 'write two <notify> entries');
+    attributes.error('url', 'program and url cannot both be set', 'use two <notify> entries');
     return undefined;
   }
   if (program !== undefined) return { kind: 'program', target: program };
   if (url !== undefined) return readUrl(attributes, url);
-  attributes.error('program', 'it says nobody to tell', 'add program="/PATH" or url="https://..."');
+  attributes.error(
+    'program',
+    'either program or url is required',
+    'add program="/PATH" or url="https://..."',
+  );
   return undefined;
 }
 
 function readUrl(attributes: Attributes, url: string): Pick<NotifyConfig, 'kind' | 'target'> | undefined {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
-    attributes.error('url', 'it must begin with http:// or https:// and name a host');
+    attributes.error('url', 'url must start with http:// or https:// and include a host');
     return undefined;
   }
   if (parsed.username !== '' || parsed.password !== '') {
-    attributes.error('url', 'a user name in it is not sent', 'let a program call it, with curl --netrc');
+    attributes.error(
+      'url',
+      'credentials in url are not supported',
+      'use a program that calls curl --netrc instead',
+    );
     return undefined;
   }
   return { kind: 'url', target: url };

@@ -1,8 +1,8 @@
-/** Words for yes that rgmanager took for no: a file that was written for it may mean either. */
+/** Spellings of yes that rgmanager treated as no. In a file written for rgmanager, their intent is ambiguous. */
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
 
-/** Reads a switch of which rgmanager understood numbers only. */
+/** Reads a boolean for which rgmanager accepted only numbers. */
 export function readOldFlag<F extends boolean | undefined>(
   attributes: Attributes,
   name: string,
@@ -16,6 +16,6 @@ export function readOldFlag<F extends boolean | undefined>(
 export function warnAboutOldFlag(attributes: Attributes, name: string): void {
   const value = attributes.text(name) ?? '';
   if (parseFlag(value) !== true || value === '1') return;
-  const message = `${name}="${value}" is yes here; rgmanager took it for no`;
-  attributes.warning(name, message, 'write 1 or 0, whichever is meant');
+  const message = `${name}="${value}" means yes in Picket, but rgmanager treated it as no`;
+  attributes.warning(name, message, 'use 1 or 0 to make the intent clear');
 }

@@ -1,13 +1,13 @@
-/** The order in which the resources of a service start and stop. Pure. */
+/** The order in which the resources of a service start and stop. */
 import { isForbidden, placeOf } from './levels.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 
-/** Start orders already worked out: placement asks for every service again and again, and a configuration never changes. */
+/** Cached, because placement queries every service repeatedly and a configuration is immutable. */
 const startOrders = new WeakMap<ServiceConfig['resources'], readonly ResourceConfig[]>();
 
 /**
- * All resources of the service in the order in which they start: a parent before its children, the whole subtree of
- * one child before its next sibling, siblings by their types (levels.ts), and in the order of the file within a type.
+ * Returns all resources of the service in start order. A parent starts before its children, and a whole subtree before
+ * its next sibling. Siblings are ordered by type (levels.ts), and by file order within a type.
  */
 export function startOrder({ resources }: ServiceConfig): readonly ResourceConfig[] {
   const order = startOrders.get(resources) ?? startAll(resources, 'service');
@@ -16,9 +16,9 @@ export function startOrder({ resources }: ServiceConfig): readonly ResourceConfi
 }
 
 /**
- * The same resources in the order in which they stop: children before their parent, the subtree of one before its next
- * sibling, siblings by their types, and against the order of the file within a type. The reverse of `startOrder` but
- * for two pairs of siblings, as in rgmanager: ip stops before smb, and in a file system fs before clusterfs.
+ * Returns the resources in stop order. Children stop before their parent, and a whole subtree before its next sibling.
+ * Siblings are ordered by type, and by reverse file order within a type. This is the reverse of `startOrder`, with two
+ * exceptions from rgmanager: ip stops before smb, and inside a file system, fs stops before clusterfs.
  */
 export function stopOrder(service: ServiceConfig): readonly ResourceConfig[] {
   return stopAll(service.resources, 'service');
@@ -40,7 +40,7 @@ function stopAll(siblings: readonly ResourceConfig[], parent: string): readonly 
   return inOrder('stop', siblings.toReversed(), parent).flatMap(stopOrderOf);
 }
 
-/** toSorted is stable, so equal places keep the order given. */
+/** toSorted is stable, so equal positions keep their input order. */
 function inOrder(
   op: 'start' | 'stop',
   siblings: readonly ResourceConfig[],
@@ -51,7 +51,7 @@ function inOrder(
     .toSorted((a, b) => placeOf(op, a.type, parent) - placeOf(op, b.type, parent));
 }
 
-/** The resource and all resources nested in it, in the order of the file. */
+/** Returns the resource and all its descendants in file order. */
 export function withDescendants(resource: ResourceConfig): readonly ResourceConfig[] {
   return [resource, ...resource.children.flatMap(withDescendants)];
 }

@@ -1,9 +1,9 @@
-/** How long DRBD's claim that its peer is gone may prove wrong, before the peer is fenced for it. */
+/** How long to wait after DRBD reports a lost peer before fencing that peer. */
 import type { Millis } from '#src/host/ports.ts';
 
-/** Least time for a link to come back: DRBD tries each 10 s (connect-int), and must find it before any fence. */
+/** The minimum time for a link to recover. DRBD retries every 10 s (connect-int) and must get a chance to reconnect. */
 const LEAST_MS: Millis = 15_000;
-/** Time beyond the deadtime: a dead peer is lost by then and fenced as such, and no claim is needed. */
+/** The margin after deadtime. By then a dead peer is lost and is fenced anyway, without DRBD's request. */
 const AFTER_DEADTIME_MS: Millis = 5_000;
 
 export function peerGrace(deadtime: Millis): Millis {

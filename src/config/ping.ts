@@ -1,4 +1,4 @@
-/** `<ping>`: outside addresses by which one of two nodes tells that it is cut off. They only keep it from fencing. */
+/** `<ping>`: external addresses that a node in a two-node cluster uses to detect isolation. They only inhibit fencing. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { canonicalIp, unusableIp } from './address.ts';
@@ -19,15 +19,15 @@ export function readPing(elements: readonly XmlElement[], problems: Problems): r
     const ip = canonicalIp(text);
     const useless = ip === undefined ? undefined : unusableIp(ip);
     if (ip === undefined)
-      attributes.error('address', `"${text}" is not an IP address`, 'names are not looked up');
-    else if (useless !== undefined) attributes.error('address', `${ip} can't be pinged: ${useless}`);
-    else if (targets.includes(ip)) attributes.error('address', `${ip} is given twice`);
+      attributes.error('address', `"${text}" is not an IP address`, 'host names are not resolved');
+    else if (useless !== undefined) attributes.error('address', `${ip} cannot be a ping target: ${useless}`);
+    else if (targets.includes(ip)) attributes.error('address', `${ip} is listed twice`);
     else targets.push(ip);
   }
   return targets;
 }
 
-/** Warns of a `<ping>` that has no effect, or whose target proves nothing. */
+/** Warns about a `<ping>` that has no effect, or whose target proves nothing. */
 export function warnAboutPing(
   element: XmlElement | undefined,
   targets: readonly string[],
@@ -38,10 +38,13 @@ export function warnAboutPing(
   if (element === undefined) return;
   const own = nodes.find(({ addresses }) => addresses.some(({ ip }) => targets.includes(ip)));
   if (own !== undefined) {
-    const message = `<ping>: an address of ${own.name} is a ping target, which says nothing about the network`;
-    problems.warning(element, message, 'a router or a switch that both nodes reach');
+    const message = `<ping>: a target is an address of ${own.name}, so it does not test network connectivity`;
+    problems.warning(element, message, 'use a router or switch that both nodes can reach');
   }
   if (twoNode) return;
   const why = witness === undefined ? 'votes decide' : 'the witness decides';
-  problems.warning(element, `<ping> has no effect: it is for two nodes with two_node, here ${why}`);
+  problems.warning(
+    element,
+    `<ping> has no effect: it applies only with two_node, and in this cluster ${why}`,
+  );
 }

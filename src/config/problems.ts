@@ -1,9 +1,9 @@
-/** Collects the problems of a file, so that the administrator sees all of them at once. */
+/** Collects the problems in a file, so that they can all be reported together. */
 
 import type { Position } from '#src/config/xml/positions.ts';
 import type { ConfigProblem } from './model.ts';
 
-/** An element, or anything else with a place in the file. */
+/** An element, or anything else with a position in the file. */
 export interface Place {
   readonly at: Position;
   readonly path: string;
@@ -13,7 +13,7 @@ type Details = Pick<ConfigProblem, 'area' | 'code' | 'steps'>;
 
 export interface Problems {
   error(place: Place, message: string, hint?: string, details?: Details): void;
-  /** An error of form: the schema refuses the file for it too. */
+  /** Reports a structural error, which the schema also rejects. */
   structural(place: Place, message: string, hint?: string): void;
   warning(place: Place, message: string, hint?: string, details?: Details): void;
   readonly list: readonly ConfigProblem[];
@@ -31,7 +31,7 @@ export function createProblems(file: string): Problems {
   return { error: adder('error'), structural: adder('error', true), warning: adder('warning'), list };
 }
 
-/** The problems in the order of the file, each once; at one place errors come first. */
+/** Deduplicates the problems and sorts them by position. At the same position, errors come first. */
 export function sortProblems(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const once = new Map(problems.map((problem) => [JSON.stringify(problem), problem]));
   return [...once.values()].toSorted(
@@ -42,10 +42,10 @@ export function sortProblems(problems: readonly ConfigProblem[]): readonly Confi
   );
 }
 
-/** Most problems that are reported: a slip copied into every service should not fill the screen, or the memory. */
+/** Limits the report, so that a mistake copied into every service does not fill the screen or the memory. */
 const MOST_PROBLEMS = 1_000;
 
-/** The first problems, errors before warnings, in their order; the last one says how many there are. */
+/** Truncates the list, preferring errors over warnings, and appends the number of omitted problems. */
 export function firstProblems(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const left = problems.length - MOST_PROBLEMS;
   if (left <= 0) return problems;
@@ -56,6 +56,6 @@ export function firstProblems(problems: readonly ConfigProblem[]): readonly Conf
   const last = shown.at(-1);
   if (last === undefined) return shown;
   const { code: _code, steps: _steps, ...place } = last;
-  const message = `and ${left} more of such problems: mend these first`;
+  const message = `${left} more problems are not shown; fix these first`;
   return [...shown, { ...place, message, hint: undefined }];
 }

@@ -1,4 +1,4 @@
-/** `<cman>`: votes, the two-node rule, what a cluster that starts may do, and what happens without quorum. */
+/** `<cman>`: votes, the two-node rule, startup behavior, and the policy on loss of quorum. */
 
 import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -39,14 +39,14 @@ export function readQuorum(
       path: attributes.element.path,
     };
     const message =
-      '<cman>: wait_for_all="no" is not honoured in this version: a node that starts without its peer waits';
-    problems.warning(place, message, 'picket confirm-down NODE ends the wait');
+      '<cman>: wait_for_all="no" is not supported in this version; a node that starts alone still waits for its peer';
+    problems.warning(place, message, 'run picket confirm-down NODE to end the wait');
   }
   const startupFencing = attributes.flag('startup_fencing', !cleanStart);
   if (cleanStart && startupFencing) {
     attributes.error(
       'startup_fencing',
-      'startup_fencing contradicts clean_start of <fence_daemon>',
+      'startup_fencing conflicts with clean_start on <fence_daemon>',
       'keep one of them',
     );
   }
@@ -66,13 +66,13 @@ export function readQuorum(
   };
 }
 
-/** Default policy: of two nodes the one without quorum may still be the one that goes on; with more, the others do. */
+/** With two nodes the default is freeze, because the node without quorum may still be the survivor. */
 function readPolicy(attributes: Attributes, nodes: readonly NodeConfig[]): QuorumConfig['noQuorumPolicy'] {
   const fallback = nodes.length > 2 ? 'stop' : 'freeze';
   return attributes.choice('no_quorum_policy', NO_QUORUM_POLICIES, fallback);
 }
 
-/** Reads two_node. The rule needs two nodes that count the same: with one vote each neither outvotes the other. */
+/** two_node requires exactly two nodes with one vote each, so that neither can outvote its peer. */
 function readTwoNode(
   attributes: Attributes,
   nodes: readonly NodeConfig[],
@@ -80,35 +80,40 @@ function readTwoNode(
   problems: Problems,
 ): boolean {
   const possible = nodes.length === 2 && nodes.every((node) => node.votes === 1);
-  const said = attributes.flag('two_node', undefined);
-  // With a quorum disk two_node had to be 0, and either node could go on with the disk's vote.
-  const wanted = disk && said === false ? undefined : said;
-  if (disk && said === false && possible && witness === undefined) {
+  const configured = attributes.flag('two_node', undefined);
+  // With a quorum disk, two_node had to be 0, and either node could continue with the disk's vote.
+  const wanted = disk && configured === false ? undefined : configured;
+  if (disk && configured === false && possible && witness === undefined) {
     const message =
-      'two_node="0" was for the quorum disk, which has no vote here: read as 1, either node may go on';
-    attributes.warning('two_node', message, 'write two_node="1"; without <quorumd> a 0 is heeded');
+      'two_node="0" was required by the quorum disk, which Picket ignores; it is treated as 1, so either node can continue alone';
+    attributes.warning('two_node', message, 'set two_node="1", or remove <quorumd> to make 0 take effect');
   }
   if (witness !== undefined) {
     if (wanted !== true) return false;
-    const message = 'two_node contradicts <witness>: the one lets either node go on, the other decides which';
+    const message =
+      'two_node conflicts with <witness>: two_node lets either node continue, while a witness selects one';
     attributes.error('two_node', message, 'remove two_node and expected_votes, or remove <witness>');
     return false;
   }
   if (wanted === true && nodes.length !== 2) {
-    attributes.error('two_node', `two_node needs exactly two nodes, not ${nodes.length}`, 'remove two_node');
+    attributes.error(
+      'two_node',
+      `two_node requires exactly two nodes, not ${nodes.length}`,
+      'remove two_node',
+    );
     return false;
   }
   if (wanted === true && !possible) {
-    attributes.error('two_node', 'two_node needs one vote for each node', 'remove votes from the nodes');
+    attributes.error('two_node', 'two_node requires one vote per node', 'remove votes from the nodes');
     return false;
   }
   if (wanted === false && possible) {
     const at = attributes.get('two_node')?.at ?? attributes.element.at;
-    const message = '<cman>: without two_node the loss of either node stops all services';
+    const message = '<cman>: without two_node, the loss of either node stops all services';
     problems.warning(
       { at, path: attributes.element.path },
       message,
-      'two_node="yes" is right for two nodes with fencing',
+      'use two_node="yes" for two nodes with fencing',
     );
   }
   return wanted ?? possible;
@@ -121,34 +126,34 @@ function readExpectedVotes(
   problems: Problems,
 ): number {
   const votes = nodes + witness;
-  const sum = witness === 0 ? "the sum of the nodes' votes" : 'the sum of the votes of nodes and witness';
+  const sum = witness === 0 ? "the sum of the nodes' votes" : 'the sum of the node and witness votes';
   const given = attributes.integer('expected_votes', undefined);
-  // Two-node files of cman must say 1 here, which only meant the two-node rule.
+  // cman required 1 here in two-node files, which only expressed the two-node rule.
   if (given === undefined || twoNode || votes === 0 || attributes.flag('two_node', false)) return votes;
   if (given < votes) {
-    const message = `expected_votes must not be less than ${sum}, ${votes}`;
+    const message = `expected_votes must not be less than ${votes}, ${sum}`;
     attributes.error(
       'expected_votes',
       message,
-      'two halves could run the same services; remove the attribute',
+      'two partitions could run the same services; remove the attribute',
     );
     return votes;
   }
   if (disk && given > votes) {
-    const message = `expected_votes="${given}" counts the votes of the quorum disk, which has none here: read as ${votes}`;
+    const message = `expected_votes="${given}" includes the votes of the quorum disk, which Picket ignores; it is treated as ${votes}`;
     attributes.warning('expected_votes', message, 'remove the attribute');
     return votes;
   }
   if (nodes * 2 <= given) {
-    const message = `expected_votes is so high that all nodes together (${nodes} votes) would not be quorate`;
+    const message = `expected_votes is so high that all nodes together (${nodes} votes) would not have quorum`;
     attributes.error('expected_votes', message, 'remove the attribute');
   } else if (given > votes) {
     const at = attributes.get('expected_votes')?.at ?? attributes.element.at;
-    const message = `<cman>: expected_votes is more than ${sum}, ${votes}`;
+    const message = `<cman>: expected_votes is greater than ${votes}, ${sum}`;
     problems.warning(
       { at, path: attributes.element.path },
       message,
-      'fewer nodes may fail; remove the attribute',
+      'the cluster tolerates fewer node failures; remove the attribute',
     );
   }
   return given;

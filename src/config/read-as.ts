@@ -1,7 +1,7 @@
 /**
- * Decides how to read settings whose value, or absence, means one thing to rgmanager and another to Picket. A
- * cluster.conf keeps the meaning that it had with rgmanager; it is known by having no `<heartbeat>` and nothing else of
- * Picket's own.
+ * Decides how to interpret settings whose value or absence means different things in rgmanager and Picket. A
+ * cluster.conf keeps its rgmanager semantics. It is recognized by having no `<heartbeat>` and no other Picket-specific
+ * settings.
  */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -12,16 +12,16 @@ import type { ServiceEntry } from './services.ts';
 
 export interface Reading {
   readonly as: (typeof READ_AS)[number];
-  /** Whether the file says it, with `read_as`. */
+  /** Whether the file selects the semantics explicitly with `read_as`. */
   readonly certain: boolean;
 }
 
 export function readingOf(cluster: XmlElement): Reading {
   const rms = cluster.children.filter(({ name }) => name === 'rm');
-  const said = rms.map((rm) => rm.attributes.get('read_as')?.value.trim().toLowerCase());
-  for (const as of READ_AS) if (said.includes(as)) return { as, certain: true };
-  // Not certain: settings of Picket's own are also added to a cluster.conf that is being converted, and must not change
-  // the meaning of the rest in silence.
+  const configured = rms.map((rm) => rm.attributes.get('read_as')?.value.trim().toLowerCase());
+  for (const as of READ_AS) if (configured.includes(as)) return { as, certain: true };
+  // The result is not certain, because Picket-specific settings are also added to a cluster.conf during conversion,
+  // and must not silently change the meaning of the rest.
   const own = cluster.children.some(isOwn) || rms.some(hasOwn);
   return { as: own ? 'picket' : 'rgmanager', certain: false };
 }
@@ -43,7 +43,7 @@ function hasOwn(rm: XmlElement): boolean {
   return elements.some((each) => isOwn(each) || OWN_ATTRIBUTES.some((name) => each.attributes.has(name)));
 }
 
-/** The services in Picket's terms. rgmanager started priority 1 first, and services without a priority before it. */
+/** Translates services to Picket's semantics. rgmanager started unprioritized services first, then priority 1. */
 export function asRead(entries: readonly ServiceEntry[], reading: Reading): readonly ServiceEntry[] {
   if (reading.as === 'picket') return entries;
   const last = Math.max(0, ...entries.map(({ service }) => service.priority));
@@ -56,29 +56,29 @@ export function asRead(entries: readonly ServiceEntry[], reading: Reading): read
         ...service,
         priority: last - service.priority,
         exclusive: exclusive === 0 ? 0 : 1,
-        dependMode: depend.length > 0 && isSilent(attributes) ? 'soft' : service.dependMode,
+        dependMode: depend.length > 0 && omitsDependMode(attributes) ? 'soft' : service.dependMode,
       },
     };
   });
 }
 
-/** Whether the service leaves depend_mode open; a given one keeps its meaning. */
-function isSilent(attributes: ServiceEntry['attributes']): boolean {
+/** Whether the service omits depend_mode. An explicit value keeps its meaning. */
+function omitsDependMode(attributes: ServiceEntry['attributes']): boolean {
   return attributes.text('depend_mode') === undefined;
 }
 
 interface Difference {
   readonly at: { readonly element: XmlElement; readonly attribute?: string };
   readonly label: string;
-  /** Beginning of a sentence that ends with `rgmanager` or `picket`. */
+  /** The start of a sentence that is completed by `rgmanager` or `picket`. */
   readonly begin: string;
   readonly rgmanager: string;
   readonly picket: string;
-  /** Hint for a setting that decides it for this place alone. */
+  /** A hint for a setting that resolves the ambiguity for this element only. */
   readonly own?: string;
 }
 
-/** Warns, once for each kind, of settings that rgmanager and Picket read differently and the file leaves open. */
+/** Warns, once per kind, about ambiguous settings that rgmanager and Picket interpret differently. */
 export function reportReading(
   { as, certain }: Reading,
   read: { readonly domains: readonly DomainEntry[]; readonly services: readonly ServiceEntry[] },
@@ -98,9 +98,9 @@ export function reportReading(
     const place = at.attribute === undefined ? undefined : at.element.attributes.get(at.attribute);
     const message =
       as === 'picket'
-        ? `${label}: ${begin} ${picket}; with rgmanager: ${rgmanager}`
-        : `${label}: ${begin} ${rgmanager}, as with rgmanager; in a file with <heartbeat>: ${picket}`;
-    const all = '<rm read_as="picket"> or read_as="rgmanager" says which, for the whole file';
+        ? `${label}: ${begin} ${picket}; in rgmanager, ${begin} ${rgmanager}`
+        : `${label}: ${begin} ${rgmanager}, as in rgmanager; in a file with <heartbeat>, ${begin} ${picket}`;
+    const all = 'set <rm read_as="picket"> or read_as="rgmanager" to choose for the whole file';
     problems.warning(
       { at: place?.at ?? at.element.at, path: at.element.path },
       message,
@@ -109,7 +109,7 @@ export function reportReading(
   }
 }
 
-/** Finds a domain in which a better node can come back. */
+/** Finds a domain in which services could fail back to a preferred node. */
 function failback(
   domains: readonly DomainEntry[],
   services: readonly ServiceEntry[],
@@ -124,10 +124,10 @@ function failback(
     open && {
       at: { element: open.element },
       label: `failoverdomain "${open.domain.name}"`,
-      begin: 'when a better node returns, services',
-      rgmanager: 'move back to it',
-      picket: 'stay where they are',
-      own: 'nofailback="0": they move back, "1": they stay',
+      begin: 'services',
+      rgmanager: 'move back when a preferred node returns',
+      picket: 'stay in place when a preferred node returns',
+      own: 'set nofailback="0" to move them back, or "1" to keep them in place',
     }
   );
 }
@@ -137,7 +137,7 @@ function priority(services: readonly ServiceEntry[]): Difference | undefined {
   return ofService(
     services.find(({ attributes }) => attributes.text('priority') !== undefined),
     'priority',
-    { begin: 'what starts first is', rgmanager: 'the lowest number', picket: 'the highest number' },
+    { begin: 'the', rgmanager: 'lowest number starts first', picket: 'highest number starts first' },
   );
 }
 
@@ -145,19 +145,23 @@ function exclusive(services: readonly ServiceEntry[]): Difference | undefined {
   return ofService(
     services.find(({ attributes }) => attributes.text('exclusive') === '2'),
     'exclusive',
-    { begin: '2:', rgmanager: 'alone on its node', picket: 'rather on an empty node' },
+    {
+      begin: '2 means that the service',
+      rgmanager: 'runs alone on its node',
+      picket: 'prefers an empty node',
+    },
   );
 }
 
 function depend(services: readonly ServiceEntry[]): Difference | undefined {
   return ofService(
-    services.find(({ service, attributes }) => service.depend.length > 0 && isSilent(attributes)),
+    services.find(({ service, attributes }) => service.depend.length > 0 && omitsDependMode(attributes)),
     'depend',
     {
-      begin: 'what it needs',
+      begin: 'dependencies',
       rgmanager: 'may run on any node',
       picket: 'must run on the same node',
-      own: 'depend_mode="soft": any node',
+      own: 'set depend_mode="soft" to allow any node',
     },
   );
 }

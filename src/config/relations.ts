@@ -1,10 +1,10 @@
-/** Checks relations between services, and the health checks they need, for unknown names and what can never hold. */
+/** Checks service relations and required health checks for unknown names and unsatisfiable constraints. */
 import type { HealthCheck, ServiceConfig } from './model.ts';
 import { serviceNear } from './no-service.ts';
 import type { ServiceEntry } from './services.ts';
 import { suggestion } from './suggest.ts';
 
-/** Reports all errors; changes nothing. Takes time in proportion to the file. */
+/** Reports all errors without modifying anything. Runs in linear time. */
 export function checkRelations(entries: readonly ServiceEntry[], health: readonly HealthCheck[]): void {
   const byId = new Map(entries.map((entry) => [entry.service.id, entry]));
   const groups = groupsOf(entries);
@@ -17,7 +17,7 @@ export function checkRelations(entries: readonly ServiceEntry[], health: readonl
   checkCycles(entries, byId);
 }
 
-/** Most unknown services that get a suggestion: each costs a comparison with every service. */
+/** Limits suggestions for unknown services, because each one requires a comparison with every service. */
 const MOST_GUESSES = 20;
 
 function createGuesses(entries: readonly ServiceEntry[]): (id: string) => string | undefined {
@@ -44,8 +44,8 @@ function checkDepend(
   guess: (id: string) => string | undefined,
 ): void {
   for (const id of service.depend) {
-    if (id === service.id) attributes.error('depend', "a service can't depend on itself");
-    else if (!byId.has(id)) attributes.error('depend', `there is no service "${id}"`, guess(id));
+    if (id === service.id) attributes.error('depend', 'a service cannot depend on itself');
+    else if (!byId.has(id)) attributes.error('depend', `unknown service "${id}"`, guess(id));
   }
   if (service.depend.length === 0 && attributes.text('depend_mode') === 'soft') {
     attributes.warning('depend_mode', 'depend_mode has no effect without depend');
@@ -57,11 +57,11 @@ function checkNeeds({ service, attributes }: ServiceEntry, health: readonly Heal
     if (health.some((check) => check.name === name)) continue;
     const names = health.map((check) => check.name);
     const hint = names.length === 0 ? `add <health name="${name}" .../> to <rm>` : suggestion(name, names);
-    attributes.error('needs', `there is no <health> entry "${name}"`, hint);
+    attributes.error('needs', `unknown <health> check "${name}"`, hint);
   }
 }
 
-/** Ids of services by their group: that of `keep_apart`, and that of `keep_apart` and `keep_together` at once. */
+/** Service IDs, keyed by `keep_apart` and by the combination of `keep_apart` and `keep_together`. */
 type Groups = ReadonlyMap<string, readonly string[]>;
 
 function groupsOf(entries: readonly ServiceEntry[]): Groups {
@@ -82,7 +82,7 @@ function bothKey({ keepApart, keepTogether }: ServiceConfig): string | undefined
     : JSON.stringify([keepApart, keepTogether]);
 }
 
-/** Reports services that must be on one node and must not be. In a large group each of them is told one other. */
+/** Reports services that must both share and not share a node. In a large group, each error names one other service. */
 function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: ById, groups: Groups): void {
   if (service.keepApart === undefined) return;
   const othersOf = (key: string | undefined): readonly string[] =>
@@ -92,11 +92,11 @@ function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: By
     (id) => id !== service.id && byId.get(id)?.service.keepApart === service.keepApart,
   );
   for (const id of new Set([...othersOf(bothKey(service)).slice(0, 1), ...hard])) {
-    const message = `it must be on the node of ${id}, and never on it (both keep_apart="${service.keepApart}")`;
-    attributes.error('keep_apart', message, 'one of the two must go');
+    const message = `it must run on the same node as ${id}, but both have keep_apart="${service.keepApart}"`;
+    attributes.error('keep_apart', message, 'remove one of the conflicting constraints');
   }
   if (everywhere && othersOf(apartKey(service)).length > 0) {
-    attributes.error('keep_apart', 'it is on every node: nothing can be kept apart from it');
+    attributes.error('keep_apart', 'it runs on every node, so no service can be kept apart from it');
   }
 }
 
@@ -104,7 +104,7 @@ function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: By
 function checkCycles(entries: readonly ServiceEntry[], byId: ById): void {
   const seen = new Set<ServiceEntry>();
   for (const first of entries) {
-    // A stack of its own: a chain may be longer than what calls can nest.
+    // Use an explicit stack, because a long dependency chain could overflow the call stack.
     const trail: { readonly entry: ServiceEntry; next: number }[] = [];
     const places = new Map<ServiceEntry, number>();
     const enter = (entry: ServiceEntry): void => {
@@ -132,15 +132,15 @@ function checkCycles(entries: readonly ServiceEntry[], byId: ById): void {
   }
 }
 
-/** Longest cycle that is spelt out. */
+/** The longest cycle that is printed in full. */
 const LONGEST_CYCLE = 20;
 
 function reportCycle(entries: readonly ServiceEntry[]): void {
   const ids = entries.map(({ service }) => service.id);
-  // A service that depends on itself has its own error.
+  // A self-dependency is reported separately.
   if (ids.length <= 2) return;
   const shown =
     ids.length <= LONGEST_CYCLE ? ids : [...ids.slice(0, LONGEST_CYCLE - 1), '...', ids.at(-1) ?? ''];
-  const message = `services depend on each other in a circle: ${shown.join(' -> ')}`;
-  entries.at(-1)?.attributes.error('depend', message, 'none of them could start');
+  const message = `circular dependency: ${shown.join(' -> ')}`;
+  entries.at(-1)?.attributes.error('depend', message, 'none of these services could start');
 }

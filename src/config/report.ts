@@ -1,9 +1,9 @@
-/** Problems of cluster.xml as lines for a terminal or a log. */
+/** Formats cluster.xml problems for a terminal or a log. */
 import type { ConfigProblem } from './model.ts';
 
 /**
- * The problems, one per line, errors before warnings, each in the order given: `cluster.xml:4:24: error: service "web":
- * unknown attribute "recovry" (did you mean "recovery"?)`.
+ * Returns one line per problem, errors first and otherwise in input order. For example: `cluster.xml:4:24: error:
+ * service "web": unknown attribute "recovry" (did you mean "recovery"?)`.
  */
 export function formatProblems(problems: readonly ConfigProblem[]): readonly string[] {
   const errors = problems.filter((problem) => problem.severity === 'error');

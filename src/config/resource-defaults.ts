@@ -1,4 +1,4 @@
-/** `<resource-defaults>`: values of attributes for all resources of a type that don't say otherwise. */
+/** `<resource-defaults>`: default attribute values for all resources of a type. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { expectNoChildren } from './children.ts';
@@ -10,7 +10,7 @@ import { TYPES_WITHOUT_AGENT } from './known-types.ts';
 import type { Problems } from './problems.ts';
 import { suggestion } from './suggest.ts';
 
-/** Default values by type (not by its other names). */
+/** Default values by canonical type name, not by alias. */
 export type ResourceDefaults = ReadonlyMap<string, ReadonlyMap<string, XmlAttribute>>;
 
 export function readResourceDefaults(
@@ -24,7 +24,7 @@ export function readResourceDefaults(
     const allowed = defaultsRule(child.name, agents);
     if (allowed === undefined) {
       const hint = suggestion(child.name, [...agents.types.filter((each) => each !== 'vm'), 'service', 'vm']);
-      problems.structural(child, `unknown type of resource <${child.name}>`, hint);
+      problems.structural(child, `unknown resource type <${child.name}>`, hint);
       continue;
     }
     const values = defaults.get(type) ?? new Map<string, XmlAttribute>();
@@ -37,7 +37,7 @@ export function readResourceDefaults(
   return defaults;
 }
 
-/** Attributes that `<resource-defaults>` may hold for a type; undefined for an unknown type. */
+/** Returns the attributes that `<resource-defaults>` allows for a type, or undefined for an unknown type. */
 export function defaultsRule(name: string, agents: AgentRegistry): ElementRule | undefined {
   if (name === 'service') return without(SERVICE, ['name']);
   const agent = agents.find(name);
@@ -66,7 +66,7 @@ function isGood(
   if (found === undefined) {
     if (allowed.open && !allowed.except.includes(name)) return true;
     const names = Object.keys(allowed.attributes);
-    const message = `${label}: "${name}" is no attribute that can have a default`;
+    const message = `${label}: "${name}" is not an attribute that can have a default`;
     problems.structural({ at: nameAt, path: element.path }, message, suggestion(name, names));
     return false;
   }
@@ -77,7 +77,7 @@ function isGood(
   return false;
 }
 
-/** The element with defaults for values that it does not give itself. A reference takes those of its definition. */
+/** Fills in defaults for the attributes that the element omits. A reference gets its values from its definition. */
 export function withDefaults(element: XmlElement, type: string, defaults: ResourceDefaults): XmlElement {
   const values = defaults.get(type);
   if (values === undefined || element.attributes.has('ref')) return element;

@@ -1,4 +1,4 @@
-/** Reads the definition of one resource, under `<resources>` or inside a service, without what it inherits there. */
+/** Reads one resource definition, in `<resources>` or inside a service, without its inherited attributes. */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { readActions } from './actions.ts';
@@ -19,12 +19,12 @@ export interface ResourceDefinition {
   readonly id: string;
   /** The attribute that holds the name. */
   readonly primary: string;
-  /** Attributes as written; nothing inherited yet. */
+  /** Attributes as written, without inherited values. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly actions: readonly ActionOverride[];
   readonly meta: Meta;
   readonly element: XmlElement;
-  /** Undefined when this version has no agent for the type: it can't run the resource. */
+  /** Undefined if this version has no agent for the type and therefore cannot run the resource. */
   readonly agent: Agent | undefined;
   /** Reads attributes of the definition. */
   readonly reader: Attributes;
@@ -37,7 +37,7 @@ export interface KnownType {
   readonly agent: Agent | undefined;
 }
 
-/** The type of an element; undefined for an unknown one, which is reported. */
+/** Reports an unknown type and returns undefined for it. */
 export function typeOf(
   element: XmlElement,
   agents: AgentRegistry,
@@ -47,11 +47,11 @@ export function typeOf(
   if (agent !== undefined || Object.hasOwn(TYPES_WITHOUT_AGENT, element.name))
     return { type: agent?.type ?? element.name, agent };
   const hint = didYouMean(element.name, resourceNames(agents)) ?? suggestion(element.name, agents.types);
-  problems.structural(element, `unknown type of resource <${element.name}>`, hint);
+  problems.structural(element, `unknown resource type <${element.name}>`, hint);
   return undefined;
 }
 
-/** The definition; undefined without a name, which is reported. */
+/** Reports a definition without a name and returns undefined for it. */
 export function readDefinition(
   element: XmlElement,
   { type, agent }: KnownType,
@@ -65,7 +65,7 @@ export function readDefinition(
   const name = strict ? reader.name(primary) : reader.labelled(primary);
   const meta = mergeMeta(RESOURCE_DEFAULTS, readMeta(reader));
   if (element.attributes.has('ref')) {
-    reader.wrong('ref', 'ref has no place under <resources>', 'it is for services');
+    reader.wrong('ref', 'ref is not allowed in <resources>', 'use it only inside a service');
     reader.accept('ref');
   }
   const actions = readActions(element.children.filter(isAction), label, problems);
@@ -77,7 +77,7 @@ export function readDefinition(
   return { ...definition, meta, element, agent, reader, at: reader };
 }
 
-/** The attribute that holds the name. Types without an agent may have another one, but a `name` comes first. */
+/** The attribute that holds the name. Types without an agent may use another one, but `name` takes precedence. */
 function nameAttribute(element: XmlElement, type: string, agent: Agent | undefined): string {
   const other = agent === undefined ? NAMED_BY[type] : undefined;
   return other === undefined || element.attributes.has('name') ? primaryOf(type, agent) : other;

@@ -1,4 +1,4 @@
-/** Resources: defined under `<resources>` and used by `ref`, or written where they are used. */
+/** Resources, either defined in `<resources>` and used through `ref`, or defined inline. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { mergeActions, readActions } from './actions.ts';
@@ -17,14 +17,14 @@ import { suggestion } from './suggest.ts';
 export interface ResourceReader {
   /** The children of `<resources>`. Call it before any service is read. */
   define(elements: readonly XmlElement[]): void;
-  /** The resources inside an element of a service; `service` as messages call it. */
+  /** Reads the resources inside an element of a service. `service` is the label used in messages. */
   use(elements: readonly XmlElement[], service: string, around: Surroundings): readonly ResourceConfig[];
-  /** Reports references to nothing; call it after all services. */
+  /** Reports unresolved references. Call it after all services are read. */
   finish(): void;
 }
 
-/** Hint for a name that is given twice. */
-export const TAKEN_HINT = 'give this one its own';
+/** The hint for a duplicate name. */
+export const TAKEN_HINT = 'choose a unique name';
 
 interface Reference {
   readonly attributes: Attributes;
@@ -43,7 +43,7 @@ export function createResourceReader(
   const unique: UniqueValues = new Map();
   const unresolved: Reference[] = [];
 
-  /** Reads a definition; undefined when it has no name, or one that is taken, which is reported. */
+  /** Reports a missing or duplicate name and returns undefined for it. */
   function define(element: XmlElement): ResourceDefinition | undefined {
     const known = typeOf(element, agents, problems);
     if (known === undefined) return undefined;
@@ -51,7 +51,7 @@ export function createResourceReader(
     if (definition === undefined) return undefined;
     const first = defined.get(definition.id)?.element ?? inline.get(definition.id)?.element;
     if (first === undefined) return definition;
-    const message = `the name is taken by the ${known.type} in line ${first.at.line}`;
+    const message = `the name is already used by the ${known.type} on line ${first.at.line}`;
     definition.reader.error(definition.primary, message, sharingHint(known.type) ?? TAKEN_HINT);
     return undefined;
   }
@@ -60,7 +60,7 @@ export function createResourceReader(
     const isReference = element.attributes.has('ref');
     const found = isReference ? refer(element, service) : define(element);
     if (found === undefined) {
-      // Check the resources inside all the same.
+      // Still check the nested resources.
       useAll(element.children, service, around);
       return undefined;
     }
@@ -68,8 +68,12 @@ export function createResourceReader(
     const { type, name, id, agent, actions, meta } = found;
     if (agent === undefined) {
       const hint = TYPES_WITHOUT_AGENT[type] || undefined;
-      const message = `${service}: no agent for type ${type} in this version: the service will not be started`;
-      problems.warning(element, message, hint === undefined ? undefined : `${hint} may do its job`);
+      const message = `${service}: this version has no agent for type ${type}, so the service will not be started`;
+      problems.warning(
+        element,
+        message,
+        hint === undefined ? undefined : `${hint} may work as a replacement`,
+      );
     }
     warnAboutCounters(found.at, meta);
     refuseForbidden(element, type, around);
@@ -85,11 +89,11 @@ export function createResourceReader(
   function refuseForbidden(element: XmlElement, type: string, around: Surroundings): void {
     const parent = around.at(-1)?.type ?? '';
     if (FORBIDDEN[parent]?.includes(type) !== true) return;
-    const message = `<${type}> can't stand inside <${parent}>: rgmanager left it out without a word`;
+    const message = `<${type}> is not allowed inside <${parent}>; rgmanager silently ignored it`;
     const hint =
       parent === 'nfsserver'
-        ? 'one <nfsserver> with its <nfsclient>s directly inside is what rgmanager started'
-        : `put it beside <${parent}>, or inside the file system that it exports`;
+        ? 'use one <nfsserver> with its <nfsclient> elements directly inside, which is what rgmanager started'
+        : `put it next to <${parent}>, or inside the file system that it exports`;
     problems.error(element, message, hint);
   }
 
@@ -104,8 +108,8 @@ export function createResourceReader(
     const actions = readActions(element.children.filter(isAction), attributes.label, problems);
     for (const { name, nameAt } of attributes.rest()) {
       const place = { at: nameAt, path: element.path };
-      const message = `${attributes.label}: ${name} is ignored beside ref`;
-      problems.warning(place, message, 'write it where the resource is defined');
+      const message = `${attributes.label}: ${name} is ignored when ref is used`;
+      problems.warning(place, message, 'set it where the resource is defined');
     }
     if (ref === undefined) return undefined;
     const definition = defined.get(`${type}:${ref}`);
@@ -123,9 +127,9 @@ export function createResourceReader(
   }
 
   /**
-   * Whether a resource is used already, which is reported. rgmanager lets some types be used by several services, and
-   * several times in one, below different parents. Of any other type it leaves out the second use, and so do the tools
-   * that go on with such a file.
+   * Reports a resource that is already in use. rgmanager allows some types to be used by several services, or several
+   * times under different parents in one service. For other types it skips the second use, and so do the Picket tools
+   * that continue despite errors.
    */
   function isSecondUse(attributes: Attributes, { id, type }: ResourceDefinition, service: string): boolean {
     if (SHAREABLE.has(type)) return false;
@@ -134,8 +138,8 @@ export function createResourceReader(
       uses.set(id, { line: attributes.element.at.line, service });
       return false;
     }
-    const message = `it is used by ${first.service} in line ${first.line} already`;
-    const hint = 'a resource belongs to one service, else it could run on two nodes at once';
+    const message = `the resource is already used by ${first.service} on line ${first.line}`;
+    const hint = 'a resource can belong to only one service, because it could otherwise run on two nodes';
     attributes.error('ref', message, hint);
     return true;
   }
@@ -149,7 +153,7 @@ export function createResourceReader(
     for (const element of elements) {
       if (isAction(element)) continue;
       if (element.name === 'service')
-        problems.structural(element, `${service}: a service can't hold a service`);
+        problems.structural(element, `${service}: a service cannot contain another service`);
       else {
         const resource = useOne(element, service, around);
         if (resource !== undefined) resources.push(resource);
@@ -176,12 +180,12 @@ export function createResourceReader(
       for (const { attributes, type, ref } of unresolved) {
         const other = inline.get(`${type}:${ref}`);
         if (other !== undefined) {
-          const message = `"${ref}" is defined inside ${other.service} in line ${other.element.at.line} and belongs to it`;
-          attributes.error('ref', message, 'define it under <resources> to use it by ref');
+          const message = `"${ref}" is defined inside ${other.service} on line ${other.element.at.line} and belongs to that service`;
+          attributes.error('ref', message, 'define it in <resources> to use it with ref');
           continue;
         }
         const names = (known.get(type) ?? []).map((each) => each.name);
-        attributes.error('ref', `there is no ${type} "${ref}" under <resources>`, suggestion(ref, names));
+        attributes.error('ref', `${type} "${ref}" is not defined in <resources>`, suggestion(ref, names));
       }
     },
   };

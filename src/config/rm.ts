@@ -25,12 +25,12 @@ export type RmConfig = Pick<
 >;
 
 const INTERVAL = 10_000;
-/** The kernel keeps carrier in a file, and a look costs microseconds: guests without network should not wait. */
+/** Reading carrier from a kernel file takes microseconds, and guests that lost their network should move quickly. */
 const CARRIER_INTERVAL = 1_000;
 const TIMEOUT = 5_000;
 const KINDS = ['carrier', 'ping', 'script'] as const;
 
-/** `nodes` undefined: a part of a file, in which any name may be a node's. */
+/** `nodes` is undefined for a partial file, in which any node name is accepted. */
 export function readRm(
   element: XmlElement | undefined,
   nodes: readonly NodeConfig[] | undefined,
@@ -46,8 +46,8 @@ export function readRm(
   const statusPollInterval = attributes.duration('status_poll_interval', 0) || RM_DEFAULTS.statusPollInterval;
   const maxParallel = attributes.integer('max_parallel', RM_DEFAULTS.maxParallel);
   if (attributes.flag('disabled', false)) {
-    const message = `disabled="${attributes.text('disabled')}" kept rgmanager from starting, so something else runs the services`;
-    attributes.error('disabled', message, 'when it is stopped on every node, write disabled="0"');
+    const message = `disabled="${attributes.text('disabled')}" prevented rgmanager from starting, so another resource manager runs these services`;
+    attributes.error('disabled', message, 'stop that resource manager on every node, then set disabled="0"');
   }
   attributes.choice('read_as', READ_AS, undefined);
   attributes.finish();
@@ -74,17 +74,17 @@ export function readRm(
   return { domains, services, health, statusPollInterval, maxParallel };
 }
 
-/** Leaves out resources that stand in `<rm>` itself; each is reported with the way out. */
+/** Reports and removes resources that are direct children of `<rm>`. */
 function withoutLoose(element: XmlElement, agents: AgentRegistry, problems: Problems): XmlElement {
   const types = new Set(resourceNames(agents).filter((name) => name !== 'vm'));
   const loose = element.children.filter(({ name }) => types.has(name));
   for (const child of loose) {
-    problems.structural(child, `<${child.name}> can't stand in <rm> itself`, 'put it into a <service>');
+    problems.structural(child, `<${child.name}> is not allowed directly in <rm>`, 'put it in a <service>');
   }
   return { ...element, children: element.children.filter((child) => !loose.includes(child)) };
 }
 
-/** `<health>`: checks that a node must pass, beyond being a member. */
+/** `<health>`: checks that a node must pass in addition to being a member. */
 function readHealth(elements: readonly XmlElement[], problems: Problems): readonly HealthCheck[] {
   const checks: HealthCheck[] = [];
   for (const element of elements) {
@@ -101,7 +101,7 @@ function readHealth(elements: readonly XmlElement[], problems: Problems): readon
     expectNoChildren(element, problems);
     if (name === undefined || subject === undefined) continue;
     if (checks.some((check) => check.name === name)) {
-      attributes.error('name', `the name is taken by another <health>`, TAKEN_HINT);
+      attributes.error('name', `the name is already used by another <health>`, TAKEN_HINT);
     } else checks.push({ name, ...subject, interval, timeout });
   }
   return checks;
@@ -114,21 +114,22 @@ function readSubject(attributes: Attributes): Pick<HealthCheck, 'kind' | 'target
   if (!script.startsWith('/')) attributes.wrong('script', `script must be an absolute path, not "${script}"`);
   if (kind === undefined) {
     const hint = 'add carrier="INTERFACE", ping="IP" or script="/PATH"';
-    attributes.error('name', 'it says nothing to look at', hint);
+    attributes.error('name', 'one of carrier, ping or script is required', hint);
     return undefined;
   }
   if (second !== undefined) {
-    attributes.error(second, `${kind} and ${second} are both given`, 'write two <health> entries');
+    attributes.error(second, `${kind} and ${second} cannot both be set`, 'use two <health> entries');
     return undefined;
   }
   const target = attributes.text(kind) ?? '';
   if (kind === 'carrier' && !/^[^\s/]{1,15}$/.test(target)) {
-    attributes.error('carrier', `"${target}" is no name of a network interface`);
+    attributes.error('carrier', `"${target}" is not a valid network interface name`);
   }
   if (kind !== 'ping') return { kind, target };
   const ip = canonicalIp(target);
   if (ip === undefined)
-    attributes.error('ping', `ping must be an IP address, not "${target}"`, 'names are not looked up');
-  else if (unusableIp(ip) !== undefined) attributes.error('ping', `${ip} can't be pinged: ${unusableIp(ip)}`);
+    attributes.error('ping', `ping must be an IP address, not "${target}"`, 'host names are not resolved');
+  else if (unusableIp(ip) !== undefined)
+    attributes.error('ping', `${ip} cannot be a ping target: ${unusableIp(ip)}`);
   return { kind, target: ip ?? target };
 }

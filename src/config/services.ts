@@ -1,4 +1,4 @@
-/** `<service>` and `<vm>` of `<rm>`: what is kept running, and what happens when it fails. */
+/** `<service>` and `<vm>` in `<rm>`: the managed services and their recovery policies. */
 
 import type { Agent } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -35,7 +35,7 @@ export interface ServiceEntry {
   readonly attributes: Attributes;
 }
 
-/** `elements`: `<service>` and `<vm>` in the order of the file, with the defaults of their types. */
+/** `elements` are the `<service>` and `<vm>` elements in file order, with their type defaults applied. */
 export function readServices(
   elements: readonly XmlElement[],
   context: ServiceContext,
@@ -47,7 +47,7 @@ export function readServices(
     const line = lines.get(id);
     if (line === undefined) lines.set(id, element.at.line);
     else if (name !== '')
-      entry.attributes.error('name', `the name is taken by the ${kind} in line ${line}`, TAKEN_HINT);
+      entry.attributes.error('name', `the name is already used by the ${kind} on line ${line}`, TAKEN_HINT);
     return entry;
   });
   context.resources.finish();
@@ -93,7 +93,7 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
   return { service, everywhere, attributes };
 }
 
-/** What one node uses at a time can't be in a service that is on all of them. */
+/** Rejects resources that can be active on only one node in a service that runs on every node. */
 function refuseSingles(service: ServiceConfig, attributes: Attributes): void {
   const single = startOrder(service).find(
     ({ type, attributes: own }) => type === 'drbd' && parseFlag(own['shared'] ?? 'no') !== true,
@@ -101,14 +101,14 @@ function refuseSingles(service: ServiceConfig, attributes: Attributes): void {
   if (single !== undefined)
     attributes.error(
       'instances',
-      `${single.id} is Primary on one node at a time`,
-      'write shared="yes" there if a cluster file system is on it',
+      `${single.id} can be Primary on only one node at a time`,
+      'set shared="yes" on it if it holds a cluster file system',
     );
   const guest = startOrder(service).find(({ type }) => type === 'vm');
   if (guest === undefined) return;
-  const message = `${guest.id} would run on every node at once, on one disk`;
-  const wayOut = `give it a service of its own, with depend="${service.id}" if it needs the rest on its node`;
-  attributes.error('instances', message, `a guest runs once: ${wayOut}`);
+  const message = `${guest.id} would run on every node concurrently, using the same disk`;
+  const remedy = `move it to its own service, with depend="${service.id}" if it needs the other resources on its node`;
+  attributes.error('instances', message, `a guest can run on only one node; ${remedy}`);
 }
 
 function readTree(
@@ -121,12 +121,13 @@ function readTree(
   for (const child of actions) {
     problems.warning(child, `${label}: <action> is ignored: it belongs inside a resource`);
   }
-  if (element.children.length === 0) problems.warning(element, `${label} holds no resource: it does nothing`);
+  if (element.children.length === 0)
+    problems.warning(element, `${label} contains no resources and has no effect`);
   const own = Object.fromEntries([...element.attributes.values()].map(({ name, value }) => [name, value]));
   return resources.use(element.children, label, [{ type: 'service', attributes: own }]);
 }
 
-/** Reads a guest that is a service by itself: one resource, which takes the attributes that a service does not know. */
+/** Reads a standalone guest as a single resource, which receives all attributes that are not service attributes. */
 function readGuest(element: XmlElement, attributes: Attributes, context: ServiceContext): ResourceConfig {
   const left = [...element.attributes].filter(([name]) => name === 'name' || !attributes.knows(name));
   const { guestAgent } = context;
@@ -134,7 +135,7 @@ function readGuest(element: XmlElement, attributes: Attributes, context: Service
   acceptMeta(attributes);
   const open = guestAgent?.openAttributes === true;
   if (!open) attributes.finish();
-  // Leave out unknown attributes: they are reported already.
+  // Drop unknown attributes, which have already been reported.
   const guest = new Map(left.filter(([name]) => open || attributes.knows(name)));
   const [resource] = context.resources.use([{ ...element, attributes: guest }], attributes.label, []);
   const name = element.attributes.get('name')?.value ?? '';
@@ -149,12 +150,12 @@ function readDomain(
   const entry = name === undefined ? undefined : domains.get(name.toLowerCase());
   if (name !== undefined && entry === undefined) {
     const names = [...domains.values()].map(({ domain }) => domain.name);
-    attributes.error('domain', `there is no failoverdomain "${name}"`, suggestion(name, names));
+    attributes.error('domain', `unknown failoverdomain "${name}"`, suggestion(name, names));
   }
   return entry;
 }
 
-/** Reads exclusive. rgmanager took "yes" or any number above 0. */
+/** rgmanager accepted "yes" or any positive number. */
 function readExclusive(attributes: Attributes): ServiceConfig['exclusive'] {
   const value = attributes.text('exclusive')?.toLowerCase();
   if (value === undefined) return 0;
@@ -167,7 +168,7 @@ function readExclusive(attributes: Attributes): ServiceConfig['exclusive'] {
     attributes.wrong(
       'exclusive',
       `exclusive must be yes, no or a number, not "${value}"`,
-      '2: prefers an empty node',
+      'with 2, the service prefers an empty node',
     );
     return 0;
   }

@@ -1,6 +1,6 @@
 /**
- * Storage that several nodes use at once asks something of the whole file: a cluster's name that fits into a lock table, and a fence
- * method for every node, since all others wait until a lost one is off. For DRBD each method has to take the power.
+ * Checks the requirements of shared storage. The cluster name must be valid in a lock table. Every node needs a fence
+ * method, because the other nodes block until a lost node is off. With DRBD, every method must power off the node.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -14,11 +14,11 @@ export interface SharedStorageInput {
   readonly cluster: XmlElement;
   readonly config: Pick<ClusterConfig, 'name' | 'nodes' | 'services' | 'fencing'>;
   readonly agents: AgentRegistry;
-  /** Reports a problem: an error in a new file, a warning in one that is in force. */
+  /** Reports an error for a new file, and a warning for the active one. */
   readonly report: Problems['error'];
 }
 
-/** Names that mkfs.gfs2 and tunegfs2 take. */
+/** Names that mkfs.gfs2 and tunegfs2 accept. */
 const LONGEST = 32;
 const FITS = new RegExp(`^[A-Za-z0-9_-]{1,${LONGEST}}$`);
 
@@ -30,8 +30,8 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
     const near = name.replaceAll(/[^A-Za-z0-9_-]/g, '-').slice(0, LONGEST);
     report(
       { at: cluster.attributes.get('name')?.at ?? cluster.at, path: cluster.path },
-      `<cluster>: name "${name}" can't be in a lock table, which ${words(locked)} needs`,
-      `such as name="${near}": letters, digits, - and _, at most ${LONGEST}`,
+      `<cluster>: name "${name}" is not valid in the lock table that ${labelOf(locked)} requires`,
+      `use at most ${LONGEST} letters, digits, - and _, such as name="${near}"`,
     );
   }
   checkDrbdFences({ cluster, config, agents, report }, all);
@@ -42,12 +42,12 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
   const daemon = cluster.children.find(({ attributes }) => attributes.has('allow_none')) ?? cluster;
   report(
     { at: daemon.attributes.get('allow_none')?.at ?? daemon.at, path: daemon.path },
-    `<fence_daemon>: allow_none is not for shared storage: when node "${bare.name}" is lost, ${words(shared)} stands still on all nodes`,
+    `<fence_daemon>: allow_none is unsafe with shared storage: if node "${bare.name}" is lost, ${labelOf(shared)} blocks on all nodes`,
     'add <fence><method ...> to each node that has none',
   );
 }
 
-/** DRBD is told that a fenced peer is off: one that only lost its SAN keeps a copy that it takes for up to date. */
+/** Picket reports a fenced peer to DRBD as off. A peer that only lost its SAN would still treat its copy as current. */
 function checkDrbdFences(
   { cluster, config, report }: SharedStorageInput,
   all: readonly ResourceConfig[],
@@ -60,8 +60,8 @@ function checkDrbdFences(
     if (method === undefined) continue;
     report(
       listed.find(({ attributes }) => attributes.get('name')?.value === name) ?? cluster,
-      `node "${name}": method "${method.name}" leaves it running, and its copy of ${words(drbd)} could be used later with old data`,
-      'add a device that switches the node off to that method, or remove the method',
+      `node "${name}": method "${method.name}" leaves the node running, so its outdated copy of ${labelOf(drbd)} could be used later`,
+      'add a device that powers off the node to that method, or remove the method',
     );
   }
 }
@@ -70,6 +70,6 @@ function isSharedDrbd({ type, attributes }: ResourceConfig): boolean {
   return type === 'drbd' && parseFlag(attributes['shared'] ?? '') === true;
 }
 
-function words({ type, name }: ResourceConfig): string {
+function labelOf({ type, name }: ResourceConfig): string {
   return `${type} "${name}"`;
 }

@@ -1,22 +1,22 @@
-/** Finds what the administrator probably meant. */
+/** Suggests corrections for misspelled names. */
 
-/** Longest list of allowed words that a hint spells out. */
+/** The maximum number of allowed values that a hint lists. */
 const LIST_LIMIT = 24;
 /** No suggestion for words longer than this. */
 const LONGEST = 64;
 
-/** Most candidates that a hint names: with more that are equally near, it names none. */
+/** The maximum number of suggestions. If more candidates are equally close, none is suggested. */
 const MOST_MEANT = 3;
 
-/** The candidate nearest to `word`; undefined when none is near, or several are equally so: see {@link allNearest}. */
+/** Returns the closest candidate, or undefined if none is close or there is a tie. See {@link allNearest}. */
 export function nearest(word: string, candidates: Iterable<string>): string | undefined {
   const [first, ...others] = allNearest(word, candidates);
   return others.length === 0 ? first : undefined;
 }
 
 /**
- * The candidates with the fewest slips: at most one in a short word, two in a longer one. A slip is a wrong, missing,
- * doubled or swapped letter; case does not count.
+ * Returns the candidates with the fewest typos: at most one in a short word, and two in a longer one. A typo is a wrong,
+ * missing, extra or transposed letter. Case is ignored.
  */
 function allNearest(word: string, candidates: Iterable<string>): readonly string[] {
   const wanted = word.toLowerCase();
@@ -26,10 +26,10 @@ function allNearest(word: string, candidates: Iterable<string>): readonly string
   let fewest = wanted.length <= 4 ? 1 : 2;
   for (const candidate of candidates) {
     if (Math.abs(candidate.length - wanted.length) > fewest) continue;
-    const slips = countSlips(wanted, candidate.toLowerCase(), rows);
-    if (slips > fewest) continue;
-    if (slips < fewest) found.clear();
-    fewest = slips;
+    const distance = editDistance(wanted, candidate.toLowerCase(), rows);
+    if (distance > fewest) continue;
+    if (distance < fewest) found.clear();
+    fewest = distance;
     if (found.size <= MOST_MEANT) found.add(candidate);
   }
   return [...found];
@@ -42,7 +42,7 @@ export function didYouMean(word: string, candidates: Iterable<string>): string |
   return `did you mean ${near.join(' or ')}?`;
 }
 
-/** `did you mean "deadtime"?`, else what is allowed; undefined when nothing is. */
+/** Returns `did you mean "deadtime"?`, otherwise the allowed values, or undefined if there are none. */
 export function suggestion(word: string, allowed: readonly string[]): string | undefined {
   const near = didYouMean(word, allowed);
   if (near !== undefined) return near;
@@ -51,11 +51,11 @@ export function suggestion(word: string, allowed: readonly string[]): string | u
   return `allowed: ${shown}${allowed.length > LIST_LIMIT ? ', ...' : ''}`;
 }
 
-/** The row before the last, the last and the current one. Reused: a long file may need millions of comparisons. */
+/** The two previous rows and the current one. They are reused, because a long file may need millions of comparisons. */
 type Rows = [Uint8Array, Uint8Array, Uint8Array];
 
-/** Edit distance with swaps of neighbours (optimal string alignment). */
-function countSlips(a: string, b: string, rows: Rows): number {
+/** Edit distance with adjacent transpositions (optimal string alignment). */
+function editDistance(a: string, b: string, rows: Rows): number {
   let [beforeLast, last, current] = rows;
   for (let column = 0; column <= b.length; column += 1) last[column] = column;
   for (let row = 1; row <= a.length; row += 1) {
@@ -63,9 +63,9 @@ function countSlips(a: string, b: string, rows: Rows): number {
     for (let column = 1; column <= b.length; column += 1) {
       const same = a[row - 1] === b[column - 1];
       const swapped = row > 1 && column > 1 && a[row - 1] === b[column - 2] && a[row - 2] === b[column - 1];
-      let slips = (last[column - 1] ?? 0) + (same ? 0 : 1);
-      slips = Math.min(slips, (last[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1);
-      current[column] = swapped ? Math.min(slips, (beforeLast[column - 2] ?? 0) + 1) : slips;
+      let distance = (last[column - 1] ?? 0) + (same ? 0 : 1);
+      distance = Math.min(distance, (last[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1);
+      current[column] = swapped ? Math.min(distance, (beforeLast[column - 2] ?? 0) + 1) : distance;
     }
     [beforeLast, last, current] = [last, current, beforeLast];
   }

@@ -1,4 +1,4 @@
-/** `<fencedevices>` and `<fence_daemon>`: with what, and after which waits, a node is switched off. */
+/** `<fencedevices>` and `<fence_daemon>`: the devices that fence nodes, and the delays before fencing. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -29,11 +29,11 @@ export interface FenceDeviceTemplate {
 
 const SECOND = 1000;
 const DEFAULT_TIMEOUT: Millis = 60 * SECOND;
-/** Parameters with a password. fence-agents also take each as `NAME_script`, a program that prints the value. */
+/** Password parameters. fence-agents also accepts each as `NAME_script`, a program that prints the value. */
 const PASSWORD = /^(passwd|password|snmp_priv_passwd|snmp_priv_password)$/;
 const AGENT = /^(\/[^\s]*[^\s/]|[A-Za-z0-9_][\w.+-]*)$/;
 
-/** Fence devices by name. A device with an error elsewhere is kept, so that references to it are not reported too. */
+/** Returns fence devices by name. A device with errors is kept, so that references to it cause no further errors. */
 export function readFenceDevices(
   element: XmlElement | undefined,
   problems: Problems,
@@ -48,8 +48,8 @@ export function readFenceDevices(
     const name = attributes.labelled();
     const agent = attributes.required('agent');
     if (agent !== undefined && !AGENT.test(agent)) {
-      const hint = 'a program such as fence_ipmilan, or an absolute path';
-      attributes.error('agent', `agent "${agent}" is not the name of a program`, hint);
+      const hint = 'use a program name such as fence_ipmilan, or an absolute path';
+      attributes.error('agent', `agent "${agent}" is not a valid program name`, hint);
     }
     warnAboutAgent(attributes, agent, dangerous);
     const action = readAction(attributes);
@@ -58,23 +58,23 @@ export function readFenceDevices(
     expectNoChildren(child, problems);
     if (name === undefined) continue;
     const device = { element: child, name, agent: agent ?? '', action, timeout, attributes: rest };
-    const twin = devices.get(name);
-    if (twin === undefined) devices.set(name, device);
-    else if (!isSame(twin, device)) {
-      const message = `the name is taken by the fencedevice in line ${twin.element.at.line}`;
-      attributes.error('name', message, 'give this one its own, also in <device name="...">');
+    const duplicate = devices.get(name);
+    if (duplicate === undefined) devices.set(name, device);
+    else if (!isSame(duplicate, device)) {
+      const message = `the name is already used by the fencedevice on line ${duplicate.element.at.line}`;
+      attributes.error('name', message, 'rename this device, here and in <device name="...">');
     }
   }
   return devices;
 }
 
 function isSame(a: FenceDeviceTemplate, b: FenceDeviceTemplate): boolean {
-  const said = ({ agent, action, timeout, attributes }: FenceDeviceTemplate): string =>
+  const serialized = ({ agent, action, timeout, attributes }: FenceDeviceTemplate): string =>
     JSON.stringify([agent, action, timeout, Object.entries(attributes).toSorted()]);
-  return said(a) === said(b);
+  return serialized(a) === serialized(b);
 }
 
-/** Reports an agent that can't work here, or after whose success the node may still run. */
+/** Reports an agent that cannot work with Picket, or that can succeed while the node is still running. */
 function warnAboutAgent(
   attributes: Attributes,
   agent: string | undefined,
@@ -88,23 +88,23 @@ function warnAboutAgent(
     dangerous({ at, path: element.path }, `${label}: ${agent} ${idle.does}`, idle.wayOut);
   } else if (idle !== undefined) attributes.warning('agent', `${agent} ${idle.does}`, idle.wayOut);
   if (!leavesRunning(agent)) return;
-  const message = `${agent} leaves the node running: it only loses its disks, and keeps its addresses`;
-  attributes.warning('agent', message, 'add a method that switches it off');
+  const message = `${agent} only cuts off storage access, so the node keeps running and keeps its addresses`;
+  attributes.warning('agent', message, 'add a method that powers off the node');
 }
 
-/** `option` is what old fence agents called `action`; where both stand, `action` counts. */
+/** `option` is the legacy name for `action`. If both are set, `action` takes precedence. */
 export function readAction(attributes: Attributes): string | undefined {
   const [action, option] = ['action', 'option'].map((name) => readActionWord(attributes, name));
   return action ?? option;
 }
 
-/** The action of a device in `<unfence>`: only `on`, which gives a node back what its fence took. */
+/** The only valid action in `<unfence>` is `on`, which restores the access that fencing removed. */
 export function readUnfenceAction(attributes: Attributes): 'on' {
   for (const name of ['action', 'option']) {
     const value = attributes.text(name);
     if (value === undefined || presentAction(value) === 'on') continue;
     const message = `${name} must be on, not "${value}"`;
-    attributes.wrong(name, message, '<unfence> gives a node back what its fence took');
+    attributes.wrong(name, message, '<unfence> restores the access that fencing removed');
   }
   return 'on';
 }
@@ -119,7 +119,7 @@ function readActionWord(attributes: Attributes, name: string): string | undefine
   const action = FENCE_ACTIONS.find((word) => word === presentAction(value ?? ''));
   if (value !== undefined && action === undefined) {
     const message = `${name} must be ${oneOf(FENCE_ACTIONS)}, not "${value}"`;
-    attributes.wrong(name, message, 'only these prove that a node is off');
+    attributes.wrong(name, message, 'only these actions can confirm that a node is off');
   }
   return action;
 }
@@ -128,20 +128,20 @@ export function readTimeout<F extends Millis | undefined>(attributes: Attributes
   return attributes.duration('timeout', fallback);
 }
 
-/** Attributes for the fence agent, as written. It reads one per line of its input, so no value may hold a line end. */
+/** Attributes passed unchanged to the fence agent. It reads one per line, so values must not contain line breaks. */
 export function readAgentAttributes(attributes: Attributes): Readonly<Record<string, string>> {
   const rest = attributes.rest();
   for (const { name, value } of rest) {
-    if (/[\r\n]/.test(value)) attributes.error(name, `the value of ${name} holds a line end`);
+    if (/[\r\n]/.test(value)) attributes.error(name, `the value of ${name} contains a line break`);
     if (PASSWORD.test(name) && value.trim() !== '') {
-      const hint = `${name}_script="/etc/picket/..." names a program that prints it`;
-      attributes.warning(name, 'a password stands in this file', hint);
+      const hint = `use ${name}_script="/etc/picket/..." to read it from a program`;
+      attributes.warning(name, 'a password is stored in this file', hint);
     }
   }
   return Object.fromEntries(rest.map(({ name, value }) => [name, value]));
 }
 
-/** Reads `<fence_daemon>`; both delays are 0 by default. `cleanStart`: nodes that never showed up are not fenced. */
+/** Reads `<fence_daemon>`. Both delays default to 0. With `cleanStart`, nodes that never joined are not fenced. */
 export function readFenceDaemon(
   element: XmlElement | undefined,
   cluster: XmlElement,
@@ -150,7 +150,7 @@ export function readFenceDaemon(
   const bare: XmlElement = { ...cluster, name: 'fence_daemon', attributes: new Map(), children: [] };
   const attributes = readAttributes(element ?? bare, '<fence_daemon>', problems, FENCE_DAEMON);
   const postFailDelay = readPostDelay(attributes, 'post_fail_delay', 'remove it');
-  const startup = '<cman startup_fencing="no"/> is the way to fence nobody that never came';
+  const startup = 'to avoid fencing nodes that never joined, use <cman startup_fencing="no"/>';
   const postJoinDelay = readPostDelay(attributes, 'post_join_delay', startup);
   const loopLimit = attributes.integer('fence_loop_limit', FENCE_LOOP_LIMIT);
   const fencing = {
@@ -167,10 +167,10 @@ export function readFenceDaemon(
   return { fencing, cleanStart };
 }
 
-/** Reads a delay. For fenced -1 means for ever, but only in its argv: in cluster.conf it never had an effect. */
+/** For fenced, -1 means forever, but only on its command line. In cluster.conf it never had an effect. */
 function readPostDelay(attributes: Attributes, name: string, wayOut: string): Millis {
   if (attributes.text(name) !== '-1') return attributes.duration(name, 0);
-  attributes.warning(name, `${name}="-1" is ignored, as fenced ignored it here`, wayOut);
+  attributes.warning(name, `${name}="-1" is ignored, as it was by fenced`, wayOut);
   return 0;
 }
 
@@ -182,7 +182,7 @@ function readFenceDelay(attributes: Attributes): Millis | 'auto' {
   }
   attributes.wrong(
     'fence_delay',
-    `fence_delay must be auto or a time, not "${value}"`,
+    `fence_delay must be auto or a duration, not "${value}"`,
     durationHelp(value, 'plain'),
   );
   return 'auto';

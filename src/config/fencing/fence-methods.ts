@@ -1,4 +1,4 @@
-/** `<fence>` of a node: methods, tried in order, and the devices that must all succeed; its `<unfence>` likewise. */
+/** A node's `<fence>` and `<unfence>`. Methods are tried in order, and all devices in a method must succeed. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { readAttributes } from '../attributes.ts';
@@ -21,15 +21,15 @@ export interface FenceContext {
   readonly devices: ReadonlyMap<string, FenceDeviceTemplate>;
   readonly allowNone: boolean;
   readonly problems: Problems;
-  /** Notes that a device is used, by its name. */
+  /** Collects the names of the devices in use. */
   readonly used: Set<string>;
-  /** Every use of a device, as far as it can be read. */
+  /** Every use of a device that could be parsed. */
   readonly uses: DeviceUse[];
-  /** The node of each management controller, by its agent and all that the agent is told. */
+  /** The node that each BMC belongs to, keyed by the agent and all its parameters. */
   readonly controllers: Map<string, string>;
 }
 
-/** Management controllers: each can switch only the host it is built into. */
+/** Agents for BMCs. A BMC can control only the host that it is built into. */
 export const CONTROLLER = /^fence_(ipmi|ipmilan(plus)?|ilo\w*|idrac|drac\w*|imm|rsa|rsb|redfish)$/;
 
 /** `elements`: the `<fence>` elements of the node. */
@@ -48,11 +48,11 @@ export function readFence(
       const method = readMethod(element, name, context);
       if (method === undefined) continue;
       if (methods.some((other) => other.name === method.name)) {
-        const wayOut = `call this one "${method.name}-2"`;
+        const remedy = `rename this one to "${method.name}-2"`;
         problems.error(
           element,
-          `node "${name}": two fence methods are called "${method.name}"`,
-          `methods are tried in the order of the file: ${wayOut}`,
+          `node "${name}": two fence methods are named "${method.name}"`,
+          `${remedy}; methods are tried in file order`,
         );
       }
       methods.push(method);
@@ -68,13 +68,13 @@ function reportNone(place: XmlElement, name: string, { allowNone, problems }: Fe
     problems.warning(
       place,
       message,
-      'when it is lost, nothing is recovered before an operator confirms that it is off',
+      'if the node is lost, its services are not recovered until an operator confirms that it is off',
     );
   } else {
     problems.error(
       place,
       message,
-      'add <fence><method ...>, or allow_none="yes" to <fence_daemon> and recover by hand',
+      'add <fence><method ...>, or set allow_none="yes" on <fence_daemon> and recover manually',
     );
   }
 }
@@ -92,7 +92,7 @@ function readMethod(element: XmlElement, node: string, context: FenceContext): F
       problems.error(
         element,
         message,
-        'its own watchdog resets the node: remove the device, or rename the method',
+        'this method uses the watchdog of the node; remove the device, or rename the method',
       );
     return { name, devices: [], self: true };
   }
@@ -107,8 +107,8 @@ function readMethod(element: XmlElement, node: string, context: FenceContext): F
   if (good.length > 0 && good.length === devices.length && good.every(({ action }) => action === 'on')) {
     problems.error(
       element,
-      `fence method "${name}" of node "${node}" never switches the node off`,
-      'use action="reboot", or a device with action="off" before',
+      `fence method "${name}" of node "${node}" never powers off the node`,
+      'use action="reboot", or put a device with action="off" first',
     );
   }
   return name === undefined ? undefined : { name, devices: good };
@@ -132,7 +132,7 @@ export function readUnfence(
   return device.map((child) => readDevice(child, name, context, 'on')).filter((found) => found !== undefined);
 }
 
-/** `only`: the action to use, whatever the fencedevice says. */
+/** `only` overrides the action of the fencedevice. */
 function readDevice(
   element: XmlElement,
   node: string,
@@ -154,7 +154,7 @@ function readDevice(
   const template = name === undefined ? undefined : devices.get(name);
   if (name === undefined) return undefined;
   if (template === undefined) {
-    attributes.error('name', `there is no fencedevice "${name}"`, suggestion(name, [...devices.keys()]));
+    attributes.error('name', `unknown fencedevice "${name}"`, suggestion(name, [...devices.keys()]));
     return undefined;
   }
   context.used.add(name);
@@ -172,7 +172,7 @@ function readDevice(
   return found;
 }
 
-/** `<device>` comes last, as it has to win: of two names of one thing (`port`, `plug`) the agents take the last. */
+/** `<device>` attributes come last so that they win: given two synonyms (`port`, `plug`), agents use the last. */
 function merge(
   template: Readonly<Record<string, string>>,
   own: Readonly<Record<string, string>>,
@@ -181,7 +181,7 @@ function merge(
   return { ...Object.fromEntries(others), ...own };
 }
 
-/** Refuses one management controller for two nodes, as in a copied block: fencing one would switch off the other. */
+/** Rejects one BMC for two nodes, as in a copied block, because fencing would power off the wrong node. */
 function refuseSharedController(
   element: XmlElement,
   node: string,
@@ -193,6 +193,6 @@ function refuseSharedController(
   const owner = controllers.get(key) ?? node;
   controllers.set(key, owner);
   if (owner === node) return;
-  const message = `node "${node}" is fenced by the same management controller as node "${owner}"`;
-  problems.error(element, message, 'each node has its own: the wrong node would be switched off');
+  const message = `node "${node}" is fenced by the same BMC as node "${owner}"`;
+  problems.error(element, message, 'give each node its own BMC, or the wrong node will be powered off');
 }

@@ -1,10 +1,10 @@
-/** Where the file describes fencing: for checks that know more about it than the file says. */
+/** Locations of the fencing configuration in the file, for checks that use information from outside the file. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { FenceDevice } from '../model.ts';
 
 export interface FencePlaces {
-  /** Uses of fence devices in the order of the file, whether or not the rest of it is good. */
+  /** Uses of fence devices in file order, even if the rest of the file has errors. */
   readonly uses: readonly DeviceUse[];
   readonly fenceDaemon: XmlElement | undefined;
 }

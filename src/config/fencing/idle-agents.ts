@@ -1,61 +1,71 @@
-/** Programs that files name as fence agents, and that never switch anything off here. */
+/** Programs that are sometimes configured as fence agents, but never power off a node under Picket. */
 
-/** The effect of such a program, and what to write in its place. */
+/** What such a program does, and what to use instead. */
 export interface IdleAgent {
   readonly does: string;
   readonly wayOut: string;
-  /** Set if the program reports success all the same: services would start elsewhere while the node runs. */
+  /** Set if the program still reports success, so that services would start elsewhere while the node is running. */
   readonly pretends?: true;
 }
 
-const BY_HAND = 'that is picket confirm-down NODE, after every other method';
-const REAL_DEVICE = 'name the device that switches the power';
+const MANUAL_REMEDY = 'if all other methods fail, use picket confirm-down NODE instead';
+const REAL_DEVICE = 'use the agent for the device that controls the power';
 
 const IDLE_AGENTS: Readonly<Record<string, IdleAgent>> = {
-  fence_manual: { does: 'switches nothing off: it only waits for an operator', wayOut: BY_HAND },
-  fence_ack_manual: { does: 'switches nothing off: it only asks an operator', wayOut: BY_HAND },
+  fence_manual: { does: 'does not power off a node: it only waits for an operator', wayOut: MANUAL_REMEDY },
+  fence_ack_manual: { does: 'does not power off a node: it only prompts an operator', wayOut: MANUAL_REMEDY },
   fence_pcmk: {
-    does: 'hands each order to Pacemaker, which does not run here: no fence would ever succeed',
+    does: 'forwards requests to Pacemaker, which does not run here, so fencing would always fail',
     wayOut:
-      "the devices, and the services, stand in Pacemaker's configuration: pcs config, or cibadmin --query",
+      "the devices and services are defined in Pacemaker's configuration; see pcs config or cibadmin --query",
   },
-  fence_node: { does: 'is no agent: it is the command that asks for a fence', wayOut: REAL_DEVICE },
-  fence_gnbd: { does: 'cut nodes off from GNBD, which is gone', wayOut: REAL_DEVICE },
-  fence_dummy: { does: 'switches nothing off: it is for tests', wayOut: REAL_DEVICE, pretends: true },
+  fence_node: { does: 'is the command that requests fencing, not an agent', wayOut: REAL_DEVICE },
+  fence_gnbd: { does: 'is for GNBD, which no longer exists', wayOut: REAL_DEVICE },
+  fence_dummy: {
+    does: 'does not power off a node: it is for tests only',
+    wayOut: REAL_DEVICE,
+    pretends: true,
+  },
   fence_watchdog: {
-    does: "switches nothing off: it stands for the watchdog in Pacemaker's configuration",
-    wayOut: 'here that is <method name="self"/> with <watchdog/>',
+    does: "does not power off a node: it represents the watchdog in Pacemaker's configuration",
+    wayOut: 'use <method name="self"/> with <watchdog/>',
   },
   fence_crosslink: {
-    does: 'switches nothing off: it takes silence for death, and services could run twice',
+    does: 'does not power off a node: it assumes that an unreachable node is dead, so services could run twice',
     wayOut: REAL_DEVICE,
     pretends: true,
   },
   fence_heuristics_ping: {
-    does: 'switches nothing off: it only pings',
-    wayOut: '<ping address="..."/> in <heartbeat> decides who shoots first',
+    does: 'does not power off a node: it only pings',
+    wayOut: 'use <ping address="..."/> in <heartbeat> to decide which node fences first',
     pretends: true,
   },
-  fence_compute: { does: 'switches nothing off: it tells OpenStack of a dead host', wayOut: REAL_DEVICE },
-  fence_evacuate: { does: 'switches nothing off: it tells OpenStack of a dead host', wayOut: REAL_DEVICE },
-  fence_vmware_helper: {
-    does: 'is no agent, only a part of fence_vmware',
-    wayOut: 'fence_vmware_soap is one',
+  fence_compute: {
+    does: 'does not power off a node: it reports a dead host to OpenStack',
+    wayOut: REAL_DEVICE,
   },
-  fence_scsi_test: { does: 'is no agent: it tries out disks', wayOut: 'fence_scsi is one' },
-  fence_kdump_send: { does: 'is no agent: it runs on the host that crashed', wayOut: 'fence_kdump is one' },
-  fence_sanlockd: { does: 'is no agent, but a daemon', wayOut: 'fence_sanlock is one' },
-  fence_virtd: { does: 'is no agent, but a daemon', wayOut: 'fence_virt and fence_xvm are' },
-  fence_xvmd: { does: 'is no agent, but a daemon', wayOut: 'fence_xvm is one' },
+  fence_evacuate: {
+    does: 'does not power off a node: it reports a dead host to OpenStack',
+    wayOut: REAL_DEVICE,
+  },
+  fence_vmware_helper: {
+    does: 'is a helper for fence_vmware, not an agent',
+    wayOut: 'use fence_vmware_soap',
+  },
+  fence_scsi_test: { does: 'is a disk test tool, not an agent', wayOut: 'use fence_scsi' },
+  fence_kdump_send: { does: 'runs on the crashed host and is not an agent', wayOut: 'use fence_kdump' },
+  fence_sanlockd: { does: 'is a daemon, not an agent', wayOut: 'use fence_sanlock' },
+  fence_virtd: { does: 'is a daemon, not an agent', wayOut: 'use fence_virt or fence_xvm' },
+  fence_xvmd: { does: 'is a daemon, not an agent', wayOut: 'use fence_xvm' },
 };
 
-/** The entry of an agent, named with or without the distribution's path; undefined if it may switch something off. */
+/** Looks up an agent, with or without the distribution's path. Returns undefined if it may be able to fence. */
 export function idleAgent(agent: string): IdleAgent | undefined {
   const name = programOf(agent);
   return Object.hasOwn(IDLE_AGENTS, name) ? IDLE_AGENTS[name] : undefined;
 }
 
-/** The name of a program of the distribution; a path elsewhere is somebody's own, whatever it is called. */
+/** Strips the distribution's path. A program in any other directory is a custom one, regardless of its name. */
 export function programOf(agent: string): string {
   return agent.replace(/^\/(?:usr\/)?s?bin\//, '');
 }

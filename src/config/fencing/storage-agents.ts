@@ -1,29 +1,29 @@
-/** Fence agents that take a node's disks and leave it running: what else they need. */
+/** Requirements of fence agents that cut off a node's storage and leave the node running. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { FenceDevice, FenceMethod } from '../model.ts';
 import type { Problems } from '../problems.ts';
 import { programOf } from './idle-agents.ts';
 
-/** Fence agents for SCSI reservations: a node takes another's away only while it has one itself. */
+/** Agents for SCSI reservations. A node can remove another node's registration only while it is registered itself. */
 const RESERVATIONS: readonly string[] = ['fence_scsi', 'fence_mpath'];
-/** Switches of storage networks. */
+/** Agents for SAN switches. */
 const SWITCHES: readonly string[] = [
   ...['fence_brocade', 'fence_sanbox2', 'fence_mcdata', 'fence_vixel', 'fence_cisco_mds', 'fence_ifmib'],
 ];
-/** Fence agent for sanlock's leases: a node without a lease is reset by its own watchdog. */
+/** The agent for sanlock leases. A node that loses its lease is reset by its own watchdog. */
 const LEASES = 'fence_sanlock';
 
 export function leavesRunning(agent: string): boolean {
   return [...RESERVATIONS, ...SWITCHES].includes(programOf(agent));
 }
 
-/** Whether a node that is fenced by this method keeps its power. */
+/** Whether a node that is fenced by this method stays powered on. */
 export function keepsPower({ devices }: FenceMethod): boolean {
   return devices.length > 0 && devices.every(({ agent }) => leavesRunning(agent));
 }
 
-/** Reports devices of the methods that `<unfence>` does not turn on again, each once. */
+/** Reports each fence device that needs a matching entry in `<unfence>` and has none. */
 export function reportNotGivenBack(
   node: XmlElement,
   { fence, unfence }: { readonly fence: readonly FenceMethod[]; readonly unfence: readonly FenceDevice[] },
@@ -40,10 +40,13 @@ export function reportNotGivenBack(
   }
 }
 
-/** Why an agent needs `<unfence>`; undefined for one that does not. */
+/** Returns the reason why an agent needs `<unfence>`, or undefined if it does not. */
 function needOf(agent: string): string | undefined {
   const program = programOf(agent);
-  if (RESERVATIONS.includes(program)) return `${program} only works from a node that has registered so`;
-  if (program === LEASES) return `${program} only works for a node that has taken its lease so`;
-  return SWITCHES.includes(program) ? 'after a fence it stays without its disks' : undefined;
+  if (RESERVATIONS.includes(program))
+    return `${program} works only from a node that has registered by unfencing`;
+  if (program === LEASES) return `${program} works only for a node that has acquired its lease by unfencing`;
+  return SWITCHES.includes(program)
+    ? 'the node does not regain storage access after it is fenced'
+    : undefined;
 }

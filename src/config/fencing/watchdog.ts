@@ -1,4 +1,4 @@
-/** `<watchdog>`, and checks for nodes that count as fenced when their watchdog reset them (`<method name="self">`). */
+/** `<watchdog>`, and checks for nodes that are fenced by their own watchdog (`<method name="self">`). */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -24,15 +24,15 @@ export function readWatchdog(
     attributes.wrong('device', `device must be an absolute path, not "${device}"`, DEFAULT_DEVICE);
   const timeout = attributes.duration('timeout', DEFAULT_TIMEOUT);
   if (timeout % SECOND !== 0)
-    attributes.error('timeout', `timeout must be whole seconds, not ${formatDuration(timeout)}`);
+    attributes.error('timeout', `timeout must be a whole number of seconds, not ${formatDuration(timeout)}`);
   attributes.finish();
   expectNoChildren(element, problems);
   return { device, timeout };
 }
 
 /**
- * restart_hold of a cluster with a watchdog. A daemon that restarts must be back before the watchdog resets its node,
- * so the default is shorter, and a longer setting gets a warning. `beat`: the `<heartbeat>` of the file.
+ * Returns restart_hold for a cluster with a watchdog. A restarting daemon must be back before the watchdog resets its
+ * node, so the default is shorter, and a longer setting causes a warning. `beat` is the `<heartbeat>` element.
  */
 export function restartHoldWith(
   watchdog: WatchdogConfig | undefined,
@@ -42,10 +42,11 @@ export function restartHoldWith(
 ): Millis {
   if (watchdog === undefined || restartHold < watchdog.timeout) return restartHold;
   const given = beat?.attributes.get('restart_hold');
-  // Three quarters: the new daemon also needs time to open the device.
+  // Use only three quarters, because the new daemon also needs time to open the device.
   if (beat === undefined || given === undefined) return Math.round((watchdog.timeout * 3) / 4);
-  const message = `<heartbeat>: restart_hold is not shorter than the timeout of the watchdog, ${formatDuration(watchdog.timeout)}`;
-  const hint = 'a daemon that is not back by then finds its node reset: nobody need wait longer';
+  const message = `<heartbeat>: restart_hold is not shorter than the watchdog timeout of ${formatDuration(watchdog.timeout)}`;
+  const hint =
+    'the watchdog resets the node if the daemon is not back by then, so a longer wait has no benefit';
   problems.warning({ at: given.at, path: beat.path }, message, hint);
   return restartHold;
 }
@@ -56,7 +57,7 @@ interface SelfSurroundings {
   readonly watchdog: WatchdogConfig | undefined;
 }
 
-/** Checks settings that rely on the watchdog: they need one, and a majority that can go on without the node. */
+/** Checks the settings that rely on self-fencing. They require a watchdog, and a majority without the node. */
 export function checkSelfFencing(cluster: XmlElement, rest: SelfSurroundings, problems: Problems): void {
   const { quorum, watchdog } = rest;
   const cman = cluster.children.find(({ attributes }) => attributes.has('no_quorum_policy'));
@@ -65,23 +66,24 @@ export function checkSelfFencing(cluster: XmlElement, rest: SelfSurroundings, pr
     const place = { at: policy?.at ?? cluster.at, path: cman?.path ?? cluster.path };
     problems.error(
       place,
-      '<cman>: no_quorum_policy="self-fence" needs a watchdog',
-      'add <watchdog/>, or stop',
+      '<cman>: no_quorum_policy="self-fence" requires a watchdog',
+      'add <watchdog/>, or use no_quorum_policy="stop"',
     );
   }
   const [first] = selfMethods(cluster);
   if (first === undefined) return;
   if (quorum.twoNode) {
-    const message = 'method "self" can\'t fence one of two nodes: neither is a majority without the other';
+    const message = 'method "self" cannot be used with two nodes, because neither has a majority alone';
     problems.error(first, message, 'add a <witness> on a third host, or a fence device');
   }
   if (watchdog === undefined) {
-    problems.error(first, 'method "self" needs a watchdog on every node', 'add <watchdog/>');
+    problems.error(first, 'method "self" requires a watchdog on every node', 'add <watchdog/>');
   }
   if (quorum.noQuorumPolicy === 'freeze') {
     const place = policy === undefined || cman === undefined ? first : { at: policy.at, path: cman.path };
-    const message = 'method "self" contradicts no_quorum_policy="freeze": the watchdog resets what is frozen';
-    problems.error(place, message, 'no_quorum_policy="stop" or "self-fence" in <cman>');
+    const message =
+      'method "self" conflicts with no_quorum_policy="freeze": the watchdog would reset the frozen node';
+    problems.error(place, message, 'set no_quorum_policy="stop" or "self-fence" on <cman>');
   }
 }
 
@@ -93,5 +95,5 @@ function selfMethods(cluster: XmlElement): readonly XmlElement[] {
   return methods.filter(({ attributes }) => attributes.get('name')?.value.trim() === SELF_METHOD);
 }
 
-/** Name of the method that needs no device: the node's own watchdog resets it. */
+/** The method that needs no device, because the node's own watchdog resets it. */
 export const SELF_METHOD = 'self';

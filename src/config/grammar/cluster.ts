@@ -6,14 +6,14 @@ import { element, ignoring, integer, must, NAME, stands } from './rules.ts';
 import { RM } from './services.ts';
 import { WATCHDOG } from './watchdog.ts';
 
-const OWN = 'Picket does this itself';
-const OPENAIS = 'it was for openais';
+const OWN = 'Picket handles this automatically';
+const OPENAIS = 'it applied only to openais';
 
 export const CLUSTER = element(
   {
-    name: must(NAME, 'name of the cluster; takes part in its keys'),
-    config_version: must(integer(1, 2 ** 32 - 1), 'a whole number that grows with every change'),
-    ...ignoring({ alias: 'it is only a second name' }),
+    name: must(NAME, 'The cluster name. It is also used to derive the cluster keys.'),
+    config_version: must(integer(1, 2 ** 32 - 1), 'The version of this file. Increase it with every change.'),
+    ...ignoring({ alias: 'Picket uses only the cluster name' }),
   },
   {
     children: {
@@ -28,19 +28,19 @@ export const CLUSTER = element(
       rm: stands('any', RM),
     },
     ignored: {
-      totem: 'timings and links stand in <heartbeat>',
-      quorumd: 'quorum disks have no vote here; a <witness> on a third host can break the tie',
+      totem: 'configure timings and links in <heartbeat>',
+      quorumd: 'quorum disks are not supported; use a <witness> on a third host as a tiebreaker',
       logging: 'logs go to the journal; set PICKET_LOG in the environment of picketd',
       dlm: OWN,
       gfs_controld: OWN,
       group: OWN,
       clvmd: OWN,
       uidgid: OWN,
-      gulm: 'it was the lock manager of RHEL 4',
+      gulm: 'it configured the RHEL 4 lock manager',
       aisexec: OPENAIS,
       amf: OPENAIS,
       event: OPENAIS,
-      fence_xvmd: 'run fence_virtd for guests that are nodes',
+      fence_xvmd: 'run fence_virtd if the nodes are virtual machines',
     },
   },
 );

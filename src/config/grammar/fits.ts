@@ -5,12 +5,12 @@ import { didYouMean } from '../suggest.ts';
 import type { ValueRule } from './rules.ts';
 
 export interface Complaint {
-  /** `a whole number`: goes on after "must be". */
+  /** Completes "must be", for example `an integer`. */
   readonly what: string;
   readonly hint?: string | undefined;
 }
 
-/** The complaint about `value`, given without blanks around it; undefined if it is fine. A time of any range passes. */
+/** Returns the problem with the trimmed `value`, or undefined if it is valid. Duration ranges are not checked. */
 export function complaint(rule: ValueRule, value: string): Complaint | undefined {
   switch (rule.kind) {
     case 'text':
@@ -31,7 +31,7 @@ export function complaint(rule: ValueRule, value: string): Complaint | undefined
     }
     case 'time':
       if (parseDuration(value, rule.style) !== undefined) return undefined;
-      return { what: 'a time', hint: durationHelp(value, rule.style) };
+      return { what: 'a duration', hint: durationHelp(value, rule.style) };
     case 'either': {
       const all = rule.rules.map((each) => complaint(each, value));
       if (all.some((each) => each === undefined)) return undefined;
@@ -45,7 +45,7 @@ function integerComplaint(
   value: string,
 ): Complaint | undefined {
   if (isWhole(value) && Number(value) >= min && Number(value) <= max) return undefined;
-  return { what: Number.isFinite(max) ? `a whole number from ${min} to ${max}` : 'a whole number' };
+  return { what: Number.isFinite(max) ? `an integer from ${min} to ${max}` : 'an integer' };
 }
 
 function fitting(pattern: RegExp, value: string, longest: number): boolean {

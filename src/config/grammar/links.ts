@@ -14,64 +14,68 @@ import {
   time,
 } from './rules.ts';
 
-const OWN = 'Picket does this itself';
+const OWN = 'Picket handles this automatically';
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
-const NO_DISK = 'quorum disks have no vote here; a <witness> on a third host can break the tie';
+const NO_DISK = 'quorum disks are not supported; use a <witness> on a third host as a tiebreaker';
 const UNICAST = { multicast: 'heartbeats are sent to each node by unicast' };
-const TO_EACH = 'heartbeats are sent to each node';
-const TIMINGS = 'timings stand in <heartbeat>';
+const TO_EACH = 'heartbeats are sent to each node by unicast';
+const TIMINGS = 'configure timings in <heartbeat>';
 /** IANA's port for `ha-cluster`, which Heartbeat uses. */
 export const DEFAULT_PORT = 694;
 export const DEFAULT_AUTH = '/etc/picket/authkey';
 
 const ADDRESSES =
-  'of the nodes, `NODE=IP` separated by blanks or commas: the same as an `<address>` in each `<clusternode>`';
+  'as `NODE=IP` pairs separated by spaces or commas. Equivalent to an `<address>` in each `<clusternode>`.';
 
 export const LINK = element(
   {
-    name: must(NAME, 'what `<address>` calls it'),
-    addresses: may(TEXT, `addresses on it ${ADDRESSES}`),
+    name: must(NAME, 'The name that `<address>` uses to refer to this link.'),
+    addresses: may(TEXT, `The node addresses on this link, ${ADDRESSES}`),
     ...ignoring(UNICAST),
   },
   { ignored: UNICAST },
 );
 
 export const PING = element({
-  address: must(TEXT, 'IP address outside the cluster that both of two nodes reach'),
+  address: must(TEXT, 'An IP address outside the cluster that both nodes of a two-node cluster can reach.'),
 });
 
 export const HEARTBEAT = element(
   {
-    keepalive: may(time(20, 60 * SECOND), 'a heartbeat is sent this often on every link', '1s'),
+    keepalive: may(time(20, 60 * SECOND), 'The interval between heartbeats on each link.', '1s'),
     warntime: may(
       time(20, HOUR),
-      'a node that is silent this long is late: the others get ready for a takeover, and decide nothing yet',
-      'a third of deadtime, at least two keepalives',
+      'The time without a heartbeat after which a node is late. The other nodes prepare for a takeover, but take no action yet.',
+      'a third of deadtime, but at least twice keepalive',
     ),
     deadtime: may(
       time(100, HOUR),
-      'a node that is silent on all links this long is dead, and will be fenced',
+      'The time without a heartbeat on any link after which a node is declared dead and is fenced.',
       '10s',
     ),
-    initdead: may(time(100, 24 * HOUR), 'how long a node that starts waits for the others', 'twice deadtime'),
+    initdead: may(
+      time(100, 24 * HOUR),
+      'How long a node waits for the other nodes at startup.',
+      'twice deadtime',
+    ),
     restart_hold: may(
       time(0, HOUR),
-      'how long the others wait for a node whose daemon restarts (`systemctl restart picket`) before they call it dead; `0`: as long as for any other. Keep it below the timeout of the `<watchdog>`',
-      '30s; with a `<watchdog>` at most three quarters of its timeout',
+      'How long to wait for a node whose daemon is restarting (`systemctl restart picket`) before declaring it dead. With `0`, the normal deadtime applies. Keep this below the `<watchdog>` timeout.',
+      '30s, or three quarters of the `<watchdog>` timeout if that is 30s or less',
     ),
     fast_death: may(
       FLAG,
-      'a node whose kernel answers that nothing listens on its heartbeat port counts as dead after warntime, not only after deadtime',
+      'Declare a node dead after warntime instead of deadtime if its kernel reports that the heartbeat port is closed.',
       'no',
     ),
     udpport: may(
       integer(1, 65_535),
-      'UDP for heartbeats, TCP for sessions between the daemons',
+      'The UDP port for heartbeats, and the TCP port for sessions between the daemons.',
       String(DEFAULT_PORT),
     ),
-    auth: may(PATH, 'the key file, see below', DEFAULT_AUTH),
-    addresses: may(TEXT, `without any \`<link>\`: addresses ${ADDRESSES}`),
+    auth: may(PATH, 'The path of the key file.', DEFAULT_AUTH),
+    addresses: may(TEXT, `The node addresses if no \`<link>\` is defined, ${ADDRESSES}`),
     ...ignoring(UNICAST),
   },
   { children: { link: stands('any', LINK), ping: stands('any', PING) }, ignored: UNICAST },
@@ -83,39 +87,39 @@ export const CMAN = element(
   {
     two_node: may(
       FLAG,
-      'either of two nodes may go on, once the other is confirmed off',
-      'yes with exactly two nodes of one vote',
+      'Allow either node of a two-node cluster to continue alone after its peer is confirmed off.',
+      'yes if there are exactly two nodes with one vote each',
     ),
     expected_votes: may(
       integer(1, 100_000),
-      'more than half of it is quorate. Less than the sum is refused: two halves could run the same services. With `two_node`, the `1` that cman asks for is accepted and means nothing',
+      'Quorum requires more than half of this number. A value below the sum of all votes is rejected, because two partitions could then run the same services. With `two_node`, the value `1` that cman requires is accepted and has no effect.',
       "sum of the nodes' votes",
     ),
     wait_for_all: may(
       FLAG,
-      'a two-node cluster that starts waits for both nodes. `no` is not honoured yet, and gets a warning: `picket confirm-down NODE` ends the wait',
-      'as `two_node`',
+      'Wait for both nodes when a two-node cluster starts. `no` is not supported yet and causes a warning. To end the wait, run `picket confirm-down NODE`.',
+      'same as `two_node`',
     ),
     no_quorum_grace: may(
       time(0, HOUR),
-      'how long a node without quorum keeps its services as they are',
+      'How long a node that has lost quorum leaves its services unchanged.',
       'deadtime',
     ),
     no_quorum_policy: may(
       choice(...NO_QUORUM_POLICIES),
-      'what it does with them then: stop them, leave them running, or let the `<watchdog>` reset the node (`self-fence`)',
-      '`stop`; with two nodes `freeze`',
+      'What happens after `no_quorum_grace`. `stop` stops the services, `freeze` leaves them running, and `self-fence` lets the `<watchdog>` reset the node.',
+      '`stop`, or `freeze` with two nodes',
     ),
     startup_fencing: may(
       FLAG,
-      'a quorate cluster that starts fences the nodes that do not show up within initdead',
+      'When a cluster starts and has quorum, fence the nodes that do not join within initdead.',
       'yes',
     ),
     ...ignoring({
-      port: 'heartbeats go to udpport of <heartbeat>',
-      keyfile: 'the key file is auth of <heartbeat>',
+      port: 'set udpport on <heartbeat> instead',
+      keyfile: 'set auth on <heartbeat> instead',
       quorum_dev_poll: NO_DISK,
-      nodename: 'the node is found by its name or told on the command line',
+      nodename: 'the node is identified by its host name or on the command line',
       transport: 'heartbeats are sent to each node by unicast',
       shutdown_timeout: OWN,
       ccsd_poll: OWN,
@@ -126,8 +130,8 @@ export const CMAN = element(
       disallowed: OWN,
       debug_mask: OWN,
       disable_openais: OWN,
-      deadnode_timeout: 'that wait is deadtime of <heartbeat>',
-      hello_timer: 'that is keepalive of <heartbeat>',
+      deadnode_timeout: 'set deadtime on <heartbeat> instead',
+      hello_timer: 'set keepalive on <heartbeat> instead',
       joinwait_timeout: TIMINGS,
       joinconf_timeout: TIMINGS,
       newcluster_timeout: TIMINGS,
@@ -142,7 +146,10 @@ export const CMAN = element(
 );
 
 export const WITNESS = element({
-  address: must(TEXT, 'IP address of a host that is no node and runs `picket-witness`'),
-  port: may(integer(1, 65_535), 'UDP', String(DEFAULT_PORT)),
-  votes: may(integer(1, 255), 'fewer than all nodes together', '1'),
+  address: must(
+    TEXT,
+    'The IP address of the host that runs `picket-witness`. It must not be a cluster node.',
+  ),
+  port: may(integer(1, 65_535), 'The UDP port of the witness.', String(DEFAULT_PORT)),
+  votes: may(integer(1, 255), "The witness's votes. Must be less than the sum of the nodes' votes.", '1'),
 });

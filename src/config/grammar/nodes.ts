@@ -20,7 +20,7 @@ const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 
 export const FENCE_ACTIONS = ['reboot', 'off', 'on'] as const;
-/** Other names for these actions, used by agents for storage and network, and by old ones for power. */
+/** Aliases for these actions, used by storage and network agents and by old power agents. */
 export const OLD_FENCE_ACTIONS: Readonly<Record<string, string>> = {
   disable: 'off',
   enable: 'on',
@@ -34,18 +34,21 @@ const ACTION: ValueRule = {
 };
 
 export const ADDRESS = element({
-  link: may(TEXT, 'a `<link>` of `<heartbeat>`', 'the only link'),
-  ip: must(TEXT, 'IPv4 or IPv6; host names are not looked up, because DNS may fail together with a node'),
-  port: may(integer(1, 65_535), 'UDP and TCP', "the heartbeat's `udpport`"),
+  link: may(TEXT, 'The name of a `<link>` in `<heartbeat>`.', 'the only link'),
+  ip: must(
+    TEXT,
+    'An IPv4 or IPv6 address. Host names are not resolved, because DNS may fail together with a node.',
+  ),
+  port: may(integer(1, 65_535), 'The UDP and TCP port at this address.', '`udpport` of `<heartbeat>`'),
 });
 
 export const ALTNAME = element({
   name: must(
     TEXT,
-    "cman's second ring: read as a second link, `altname`, when no `<link>` is declared and every node has one with an IP address",
+    "The node's address on cman's second ring. It defines a second link named `altname` if no `<link>` is declared and every node has an `<altname>` with an IP address.",
   ),
   ...ignoring({
-    port: 'heartbeats go to udpport of <heartbeat>',
+    port: 'set udpport on <heartbeat> instead',
     mcast: 'heartbeats are sent to each node by unicast',
     ttl: 'heartbeats are sent to each node by unicast',
   }),
@@ -53,27 +56,35 @@ export const ALTNAME = element({
 
 export const DEVICE = element(
   {
-    name: must(LABEL, 'a `<fencedevice>`'),
+    name: must(LABEL, 'The name of a `<fencedevice>`.'),
     action: may(
       ACTION,
-      '`reboot` (off, verified, on), `off` or `on`',
-      'that of the fencedevice, else `reboot`',
+      'The fence action. `reboot` powers the node off, verifies that it is off, and powers it on again.',
+      'inherited from the fencedevice, otherwise `reboot`',
     ),
-    option: may(ACTION, 'what old fence agents called `action`'),
-    timeout: may(time(SECOND, HOUR), 'deadline of one call of the agent', 'that of the fencedevice'),
+    option: may(ACTION, 'The legacy name for `action`.'),
+    timeout: may(
+      time(SECOND, HOUR),
+      'The timeout for one call to the agent.',
+      'inherited from the fencedevice',
+    ),
   },
   { open: true },
 );
 
-const GIVE: ValueRule = { kind: 'choice', words: ['on'], formerly: ['enable'] };
+const UNFENCE_ACTION: ValueRule = { kind: 'choice', words: ['on'], formerly: ['enable'] };
 
-/** A device in `<unfence>`: as under `<method>`, but for the action. */
+/** A device in `<unfence>`. It differs from a device in `<method>` only in its action. */
 export const UNFENCE_DEVICE = element(
   {
-    name: must(LABEL, 'a `<fencedevice>`'),
-    action: may(GIVE, 'whatever the fencedevice says', '`on`'),
-    option: may(GIVE, 'what old fence agents called `action`'),
-    timeout: may(time(SECOND, HOUR), 'deadline of one call of the agent', 'that of the fencedevice'),
+    name: must(LABEL, 'The name of a `<fencedevice>`.'),
+    action: may(UNFENCE_ACTION, 'Always `on`, regardless of the action of the fencedevice.', '`on`'),
+    option: may(UNFENCE_ACTION, 'The legacy name for `action`.'),
+    timeout: may(
+      time(SECOND, HOUR),
+      'The timeout for one call to the agent.',
+      'inherited from the fencedevice',
+    ),
   },
   { open: true },
 );
@@ -82,7 +93,7 @@ export const METHOD = element(
   {
     name: must(
       LABEL,
-      'each method of a node has its own. `self` has no device: the node is recorded as off when its own `<watchdog>` must have reset it',
+      "A name that is unique among the node's methods. The method `self` has no device: the node is confirmed off once its own `<watchdog>` must have reset it.",
     ),
   },
   { children: { device: stands('any', DEVICE) } },
@@ -96,12 +107,12 @@ export const CLUSTERNODE = element(
   {
     name: must(
       NAME,
-      'as `uname -n` says there; compared without regard to case, here and wherever it is named',
+      'The host name, as printed by `uname -n` on the node. Node names are case-insensitive everywhere.',
     ),
-    nodeid: must(integer(1, 255), 'each node has its own, never to be given to another host later'),
-    votes: may(integer(0, 255), 'how much it counts for quorum', '1'),
-    address: may(TEXT, 'its IP address, when there is one link only'),
-    ...ignoring({ weight: 'it only concerned the lock manager' }),
+    nodeid: must(integer(1, 255), 'A unique node ID. Never reuse it for another host.'),
+    votes: may(integer(0, 255), "The node's quorum votes.", '1'),
+    address: may(TEXT, "The node's IP address, if there is only one link."),
+    ...ignoring({ weight: 'it applied only to the lock manager' }),
   },
   {
     children: {
@@ -111,7 +122,7 @@ export const CLUSTERNODE = element(
       unfence: stands('any', UNFENCE),
     },
     ignored: {
-      multicast: 'heartbeats are sent to each node',
+      multicast: 'heartbeats are sent to each node by unicast',
     },
   },
 );
@@ -120,14 +131,14 @@ export const CLUSTERNODES = element({}, { children: { clusternode: stands('some'
 
 export const FENCEDEVICE = element(
   {
-    name: must(LABEL, 'what `<device>` calls it'),
+    name: must(LABEL, 'The name that `<device>` uses to refer to this device.'),
     agent: must(
       TEXT,
-      '`fence_ipmi` (built in), a program of fence-agents such as `fence_apc`, or an absolute path',
+      'The fence agent: the built-in `fence_ipmi`, a fence-agents program such as `fence_apc`, or an absolute path.',
     ),
-    action: may(ACTION, 'for devices that do not say', '`reboot`'),
-    option: may(ACTION, 'what old fence agents called `action`'),
-    timeout: may(time(SECOND, HOUR), 'deadline of one call of the agent', '60s'),
+    action: may(ACTION, 'The default action for each `<device>` that refers to this device.', '`reboot`'),
+    option: may(ACTION, 'The legacy name for `action`.'),
+    timeout: may(time(SECOND, HOUR), 'The timeout for one call to the agent.', '60s'),
   },
   { open: true },
 );
@@ -135,32 +146,32 @@ export const FENCEDEVICE = element(
 export const FENCEDEVICES = element({}, { children: { fencedevice: stands('any', FENCEDEVICE) } });
 
 export const FENCE_DAEMON = element({
-  post_fail_delay: may(either(choice('-1'), time(0, HOUR)), 'wait before a lost node is fenced', '0s'),
+  post_fail_delay: may(either(choice('-1'), time(0, HOUR)), 'The delay before a lost node is fenced.', '0s'),
   post_join_delay: may(
     either(choice('-1'), time(0, HOUR)),
-    'wait before a node is fenced that was never seen since the cluster started; it comes after `initdead`',
+    'The additional delay after `initdead` before fencing a node that has not been seen since the cluster started.',
     '0s',
   ),
   fence_delay: may(
     either(choice('auto'), time(0, 600 * SECOND)),
-    'how long the node that should lose waits when two nodes lose each other; computed when `auto`',
+    'How long the node with the lower fencing priority waits in a two-node fence race. With `auto`, Picket calculates the delay.',
     'auto',
   ),
   fence_check_interval: may(
     time(10 * SECOND, 24 * HOUR),
-    'how often fence devices are tried out (`status`)',
+    'The interval between `status` checks of the fence devices.',
     '5min',
   ),
   fence_loop_limit: may(
     integer(0, 50),
-    'a node that comes back after it and a member have fenced each other more often than that within an hour stays out; 0: never',
+    'Exclude a returning node if it and a member have fenced each other more than this many times within an hour. 0 disables the limit.',
     '3',
   ),
-  allow_none: may(FLAG, 'nodes may lack a fence method', 'no'),
-  clean_start: may(FLAG, 'the opposite of `startup_fencing`', 'no'),
+  allow_none: may(FLAG, 'Allow nodes without a fence method.', 'no'),
+  clean_start: may(FLAG, 'Disable fencing at startup. This is the inverse of `startup_fencing`.', 'no'),
   ...ignoring({
     override_path: 'use picket confirm-down NODE',
     override_time: 'use picket confirm-down NODE',
-    skip_undefined: 'allow_none="yes" is the way to go without fencing',
+    skip_undefined: 'set allow_none="yes" to run without fencing',
   }),
 });

@@ -1,4 +1,4 @@
-/** The tables of docs/cluster-xml.md, from the grammar, so that the reference says what the check does. */
+/** Generates the tables in docs/cluster-xml.md from the grammar, so that the reference matches the validation. */
 import { formatDuration } from '../duration.ts';
 import { CLUSTER } from './cluster.ts';
 import { CMAN, HEARTBEAT, LINK, PING, WITNESS } from './links.ts';
@@ -55,11 +55,11 @@ const TABLES: Readonly<Record<string, Tabled>> = {
 
 const PLACE = /(<!-- table: (\w+) -->\n)[\s\S]*?(<!-- end of table -->)/g;
 
-/** `text` with every table between its marks written again. Throws for a table that the grammar does not have. */
+/** Regenerates every table between its markers in `text`. Throws for a table that is not in the grammar. */
 export function withTables(text: string): string {
   return text.replace(PLACE, (_all, begin: string, name: string, end: string) => {
     const rule = TABLES[name];
-    if (rule === undefined) throw new Error(`there is no table "${name}"`);
+    if (rule === undefined) throw new Error(`unknown table "${name}"`);
     return `${begin}${table(rule)}${end}`;
   });
 }
@@ -70,13 +70,13 @@ export const TABLE_NAMES: readonly string[] = Object.keys(TABLES);
 function table({ attributes, ignored, open }: Tabled): string {
   const all = Object.entries(attributes);
   const rows = all.filter(([, rule]) => rule.ignored === undefined).map(([name, rule]) => row(name, rule));
-  if (open) rows.push('| any other | | | for the agent, as written |');
-  const head = ['| attribute | value | default | meaning |', '| --- | --- | --- | --- |'];
+  if (open) rows.push('| any other | | | Passed to the agent unchanged. |');
+  const head = ['| Attribute | Value | Default | Description |', '| --- | --- | --- | --- |'];
   const idle = reasons([
     ...all.flatMap(([name, rule]) => (rule.ignored === undefined ? [] : [[name, rule.ignored] as const])),
     ...Object.entries(ignored).map(([name, why]) => [`<${name}>`, why] as const),
   ]);
-  const rest = idle.length === 0 ? [] : ['', `Accepted without effect, with a warning: ${idle.join('; ')}.`];
+  const rest = idle.length === 0 ? [] : ['', `Ignored with a warning: ${idle.join('; ')}.`];
   const lines = [...(rows.length === 0 ? [] : [...head, ...rows]), ...rest];
   return `${lines.join('\n').replace(/^\n/, '')}\n`;
 }
@@ -105,25 +105,25 @@ function describe(rule: ValueRule): string {
     case 'name':
       return 'name';
     case 'label':
-      return 'any name';
+      return 'printable text';
     case 'path':
       return 'absolute path';
     case 'flag':
       return 'yes or no';
     case 'integer':
-      return Number.isFinite(rule.max) ? `${rule.min} to ${rule.max}` : 'whole number';
+      return Number.isFinite(rule.max) ? `${rule.min} to ${rule.max}` : 'integer';
     case 'choice':
       return rule.words.map((word) => `\`${word}\``).join(', ');
     case 'time': {
       const range = `${formatDuration(rule.min)} to ${formatDuration(rule.max)}`;
-      return `${rule.style === 'plain' ? 'time' : 'rgmanager time'}, ${range}`;
+      return `${rule.style === 'plain' ? 'duration' : 'rgmanager duration'}, ${range}`;
     }
     case 'either':
       return rule.rules.map(describe).join('; ');
   }
 }
 
-/** Puts tags in backticks: others would vanish from the page. */
+/** Wraps tags in backticks, because Markdown would otherwise hide them. */
 function escapeTags(text: string): string {
   return text.replace(/(?<!`)<([^>]*)>(?!`)/g, '`<$1>`');
 }

@@ -1,4 +1,4 @@
-/** Value rules in RELAX NG with the data types of XML Schema. Like the check, both ignore blanks around a value. */
+/** Value rules as RELAX NG with XML Schema data types. Like Picket's validation, they ignore surrounding whitespace. */
 import { FLAG_WORDS, LONGEST_LABEL, LONGEST_NAME, PATTERN_TEXTS } from '../attribute-values.ts';
 import { TIME_PATTERNS } from '../duration.ts';
 import { FLAG, LABEL, NAME, PATH, rgTime, TEXT, time, type ValueRule } from './rules.ts';
@@ -15,12 +15,12 @@ const COMMON: Readonly<Record<string, ValueRule>> = {
   'rgmanager-time': rgTime(),
 };
 
-/** Patterns that others refer to by name. */
+/** Shared patterns that are referenced by name. */
 export const COMMON_PATTERNS: readonly { readonly name: string; readonly pattern: string }[] = Object.entries(
   COMMON,
 ).map(([name, rule]) => ({ name, pattern: patternsOf(rule).join('') }));
 
-/** An optional attribute may also be empty, which is as good as absent. */
+/** An optional attribute may also be empty, which is treated as absent. */
 export function pattern(rule: ValueRule, required: boolean): string {
   if (rule.kind === 'text' && !required) return '<text/>';
   const patterns = required ? named(rule) : [EMPTY, ...named(rule)];

@@ -1,6 +1,6 @@
 /**
- * The grammar as a RELAX NG schema (https://relaxng.org/spec-20011203.html), for editors and xmllint. It accepts a file
- * in which the check finds no error of form. Rules that concern more than one place are left to the check.
+ * The grammar as a RELAX NG schema (https://relaxng.org/spec-20011203.html), for editors and xmllint. It accepts any
+ * file without structural errors. Rules that involve more than one element are checked only by Picket.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { defaultsRule } from '../resource-defaults.ts';
@@ -14,7 +14,7 @@ const HEAD = `<?xml version="1.0" encoding="UTF-8"?>
 <!-- The form of cluster.xml, for editors and xmllint. Written by: npm run grammar -->
 <grammar xmlns="http://relaxng.org/ns/structure/1.0" datatypeLibrary="http://www.w3.org/2001/XMLSchema-datatypes">`;
 
-/** The text of the schema, with a line end at its end. */
+/** Returns the schema text, ending in a newline. */
 export function relaxNg(agents: AgentRegistry): string {
   const names = resourceNames(agents);
   const types = names.map((name) => resourceDefinition(name, agents));
@@ -87,7 +87,7 @@ function elementPattern(name: string, rule: ElementRule, agents: AgentRegistry):
   ];
   const content = [
     ...counted.map(({ occurs, lines }) => occurring(occurs, lines)),
-    // One choice for all of them: validators are slow where much may stand in any order.
+    // Use a single choice, because validators are slow when many patterns can appear in any order.
     ...(free.length === 0 ? [] : [occurring('any', choiceOf(free))]),
     ...held(rule, agents),
   ];
@@ -117,8 +117,8 @@ function held({ holds }: ElementRule, agents: AgentRegistry): readonly (readonly
 }
 
 /**
- * Patterns for attributes. libxml2 tries every subset of the optional ones that are there, which takes a second for
- * fifteen of them; required ones cost nothing. RELAX NG has no other way to write them.
+ * libxml2 tries every subset of the optional attributes that are present, which takes a second for fifteen of them.
+ * Required attributes cost nothing. RELAX NG has no other way to express optional attributes.
  */
 function attributePatterns(rule: ElementRule): readonly string[] {
   const known = Object.entries(rule.attributes).map(([name, each]) => {

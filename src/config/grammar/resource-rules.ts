@@ -1,4 +1,4 @@
-/** The grammar of one type of resource, from what its agent says of itself. */
+/** The grammar of a resource type, derived from its agent's metadata. */
 import type { Agent, AgentRegistry, AttributeSpec } from '#src/agents/agent.ts';
 import { NAMED_BY, primaryAttribute, TYPES_WITHOUT_AGENT } from '../known-types.ts';
 import {
@@ -19,7 +19,7 @@ import { GUEST_INSIDE, META_ATTRIBUTES, VM } from './services.ts';
 
 const ANY_INTEGER: ValueRule = { kind: 'integer', min: -Infinity, max: Infinity };
 
-/** All names of elements that are resources: types, other names for them, and types without an agent. */
+/** All resource element names: types, their aliases, and types without an agent. */
 export function resourceNames(agents: AgentRegistry): readonly string[] {
   const aliases = agents.types.flatMap((type) => agents.find(type)?.aliases ?? []);
   return [...new Set([...agents.types, ...aliases, ...Object.keys(TYPES_WITHOUT_AGENT)])].sort();
@@ -33,34 +33,34 @@ export function primaryOf(type: string, agent: Agent | undefined): string {
 /** The rule for a resource's definition, under `<resources>` or inside a service. */
 export function resourceRule(type: string, agent: Agent | undefined): ElementRule {
   if (agent?.type !== type) return makeRule(type, agent);
-  const rule = made.get(agent) ?? makeRule(type, agent);
-  made.set(agent, rule);
+  const rule = ruleCache.get(agent) ?? makeRule(type, agent);
+  ruleCache.set(agent, rule);
   return rule;
 }
 
-/** A long file has thousands of resources of a few types. */
-const made = new WeakMap<Agent, ElementRule>();
+/** Cached, because a long file has thousands of resources of only a few types. */
+const ruleCache = new WeakMap<Agent, ElementRule>();
 
 function makeRule(type: string, agent: Agent | undefined): ElementRule {
   const primary = primaryOf(type, agent);
   const free = agent === undefined || agent.primary !== undefined;
   const own = (agent?.attributes ?? []).map((spec) => [spec.name, ruleOf(spec)] as const);
-  const called = 'what it is called by `ref`, and in commands and messages';
+  const nameDoc = 'The name used in `ref`, commands and messages.';
   const other = agent === undefined ? NAMED_BY[type] : undefined;
   return element(
     {
       ...(type === 'vm' ? GUEST_INSIDE : {}),
       ...Object.fromEntries(own),
       ...(other === undefined
-        ? { [primary]: must(free ? LABEL : NAME, called) }
-        : { [primary]: may(LABEL, called), [other]: may(LABEL, called) }),
+        ? { [primary]: must(free ? LABEL : NAME, nameDoc) }
+        : { [primary]: may(LABEL, nameDoc), [other]: may(LABEL, nameDoc) }),
       ...META_ATTRIBUTES,
     },
     { open: agent === undefined || agent.openAttributes, except: ['ref'], holds: 'resources' },
   );
 }
 
-/** A guest of its own: what services know, and what its agent knows of guests. */
+/** A standalone guest has the attributes of a service and those of the guest agent. */
 export function guestRule(agent: Agent | undefined): ElementRule {
   const guest = Object.fromEntries(
     (agent?.attributes ?? []).map((spec) => [spec.name, ruleOf(spec)] as const),
@@ -71,7 +71,7 @@ export function guestRule(agent: Agent | undefined): ElementRule {
 
 /** The rule for an element that uses a resource defined elsewhere. */
 export const REFERENCE_RULE: ElementRule = element(
-  { ref: must(TEXT, 'the name of a definition under `<resources>`'), ...META_ATTRIBUTES },
+  { ref: must(TEXT, 'The name of a definition in `<resources>`.'), ...META_ATTRIBUTES },
   { open: true, holds: 'resources' },
 );
 

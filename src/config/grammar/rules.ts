@@ -1,22 +1,22 @@
 /**
- * How the grammar of cluster.xml is written down: one rule for each element and attribute. The readers check by it,
- * and the schema and the reference are made from it, so that the three can't differ.
+ * The building blocks of the cluster.xml grammar: one rule for each element and attribute. Validation, the schema and
+ * the reference are all derived from these rules, so they cannot diverge.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { DurationStyle } from '../duration.ts';
 
 export type ValueRule =
-  /** Any text, also none. */
+  /** Any text, possibly empty. */
   | { readonly kind: 'text' }
   /** Safe in commands and paths, at most 64 characters. */
   | { readonly kind: 'name' }
-  /** A name for people: printable, at most 128 characters. */
+  /** A display name: printable, at most 128 characters. */
   | { readonly kind: 'label' }
   /** An absolute path. */
   | { readonly kind: 'path' }
   | { readonly kind: 'integer'; readonly min: number; readonly max: number }
   | { readonly kind: 'flag' }
-  /** One of `words`, in any case. `formerly`: words of existing files that are accepted too, but never suggested. */
+  /** One of `words`, case-insensitive. `formerly` lists legacy values that are accepted but never suggested. */
   | { readonly kind: 'choice'; readonly words: readonly string[]; readonly formerly?: readonly string[] }
   | { readonly kind: 'time'; readonly style: DurationStyle; readonly min: Millis; readonly max: Millis }
   | { readonly kind: 'either'; readonly rules: readonly ValueRule[] };
@@ -24,15 +24,15 @@ export type ValueRule =
 export interface AttributeRule {
   readonly value: ValueRule;
   readonly required: boolean;
-  /** The default, as a user would write it or in words; undefined when there is none. */
+  /** The default, as a literal value or a description. Undefined if there is none. */
   readonly shown: string | undefined;
-  /** One sentence for the reference. */
+  /** The description in the reference. */
   readonly doc: string;
-  /** Why the attribute is accepted without effect; undefined when it has one. */
+  /** Why the attribute is ignored. Undefined if it has an effect. */
   readonly ignored: string | undefined;
 }
 
-/** How often an element may stand in its parent: once at most, once at least, or as often as it likes. */
+/** How often an element may occur in its parent: at most once, at least once, or any number of times. */
 export type Occurs = 'optional' | 'some' | 'any';
 
 export interface ChildRule {
@@ -42,14 +42,14 @@ export interface ChildRule {
 
 export interface ElementRule<C extends string = string> {
   readonly attributes: Readonly<Record<string, AttributeRule>>;
-  /** Attributes beyond these go to an agent, as written. */
+  /** Whether additional attributes are passed to an agent unchanged. */
   readonly open: boolean;
-  /** Names that no attribute for the agent may have. */
+  /** Names that are not allowed for agent attributes. */
   readonly except: readonly string[];
   readonly children: Readonly<Record<C, ChildRule>>;
-  /** Children that are accepted without effect, whatever they hold, each with the reason. */
+  /** Children that are ignored regardless of their content, each with the reason. */
   readonly ignored: Readonly<Record<string, string>>;
-  /** Resources that the element holds besides: a tree of them, their definitions, or defaults for their types. */
+  /** Additional content: a resource tree, resource definitions, or defaults for resource types. */
   readonly holds: 'resources' | 'definitions' | 'defaults' | undefined;
 }
 
@@ -60,7 +60,7 @@ export const PATH: ValueRule = { kind: 'path' };
 export const FLAG: ValueRule = { kind: 'flag' };
 
 const SECOND = 1000;
-/** Longest wait that a timer holds; also far beyond any useful one. */
+/** The longest delay that a timer supports, which is far beyond any useful value. */
 const LONGEST_WAIT: Millis = 24 * 24 * 3600 * SECOND;
 
 export function integer(min: number, max: number): ValueRule {
@@ -75,17 +75,17 @@ export function either(...rules: readonly ValueRule[]): ValueRule {
   return { kind: 'either', rules };
 }
 
-/** A time as Heartbeat writes it. */
+/** A duration in Heartbeat's syntax. */
 export function time(min: Millis = 0, max: Millis = LONGEST_WAIT): ValueRule {
   return { kind: 'time', style: 'plain', min, max };
 }
 
-/** A time as rgmanager writes it, with sums such as 1h30m. */
+/** A duration in rgmanager's syntax, which allows sums such as 1h30m. */
 export function rgTime(min: Millis = 0, max: Millis = LONGEST_WAIT): ValueRule {
   return { kind: 'time', style: 'rgmanager', min, max };
 }
 
-/** An attribute that may be left out; `shown` is what it is then. */
+/** An optional attribute. `shown` describes its default. */
 export function may(value: ValueRule, doc: string, shown?: string): AttributeRule {
   return { value, required: false, shown, doc, ignored: undefined };
 }
@@ -94,7 +94,7 @@ export function must(value: ValueRule, doc: string): AttributeRule {
   return { value, required: true, shown: undefined, doc, ignored: undefined };
 }
 
-/** Attributes that have no effect, each with the reason in words. */
+/** Attributes that have no effect, each with the reason. */
 export function ignoring(reasons: Readonly<Record<string, string>>): Readonly<Record<string, AttributeRule>> {
   return Object.fromEntries(
     Object.entries(reasons).map(([name, ignored]) => [name, { ...may(TEXT, ''), ignored }]),
@@ -109,7 +109,7 @@ export function element<C extends string = never>(
   return { attributes, open: false, except: [], children: none, ignored: {}, holds: undefined, ...rest };
 }
 
-/** Where and how often an element may stand in its parent. */
+/** A child element and how often it may occur. */
 export function stands(occurs: Occurs, rule: ElementRule): ChildRule {
   return { occurs, element: rule };
 }

@@ -1,4 +1,4 @@
-/** The grammar of `<rm>`: failover domains, services, guests, and what any resource may say. */
+/** The grammar of `<rm>`: failover domains, services, guests, and the attributes common to all resources. */
 import { RM_DEFAULTS } from '../defaults.ts';
 import {
   choice,
@@ -18,7 +18,7 @@ import {
   time,
 } from './rules.ts';
 
-const OWN = 'Picket does this itself';
+const OWN = 'Picket handles this automatically';
 const SECOND = 1000;
 const DAY = 24 * 3600 * SECOND;
 const TEN_YEARS = 3650 * DAY;
@@ -30,24 +30,24 @@ export const HIGHEST_EXCLUSIVE = 1_000_000;
 const FAILBACK = either(FLAG, choice('live'));
 
 export const FAILOVERDOMAINNODE = element({
-  name: must(TEXT, 'a node'),
+  name: must(TEXT, 'The name of a node.'),
   priority: may(
     integer(0, 100),
-    '1 is the first choice, 100 the last; counts only in ordered domains',
+    'The preference for this node, from 1 (first choice) to 100 (last choice). Applies only to ordered domains.',
     '100',
   ),
 });
 
 export const FAILOVERDOMAIN = element(
   {
-    name: must(LABEL, 'compared without regard to case'),
-    ordered: may(FLAG, 'nodes are preferred by `priority`', 'no'),
-    restricted: may(FLAG, 'the services run on no other node', 'no'),
+    name: must(LABEL, 'The domain name (case-insensitive).'),
+    ordered: may(FLAG, 'Prefer nodes according to their `priority`.', 'no'),
+    restricted: may(FLAG, 'Run the services only on nodes in this domain.', 'no'),
     nofailback: may(
       FLAG,
-      'yes: as `auto_failback="off"`; no: as `auto_failback="on"`, for the services of the domain',
+      'For services in this domain, `yes` is equivalent to `auto_failback="off"`, and `no` to `auto_failback="on"`.',
     ),
-    auto_failback: may(FAILBACK, 'for the services of the domain', 'that of `<rm>`'),
+    auto_failback: may(FAILBACK, 'The failback policy for services in this domain.', 'inherited from `<rm>`'),
   },
   { children: { failoverdomainnode: stands('any', FAILOVERDOMAINNODE) } },
 );
@@ -55,59 +55,82 @@ export const FAILOVERDOMAIN = element(
 export const FAILOVERDOMAINS = element({}, { children: { failoverdomain: stands('any', FAILOVERDOMAIN) } });
 
 export const HEALTH = element({
-  name: must(NAME, 'what `needs` of a service calls it'),
+  name: must(NAME, 'The name that services use in `needs` to refer to this check.'),
   carrier: may(
     TEXT,
-    'a network interface that must have carrier. Of a bridge: any of its ports but those of guests',
+    'A network interface that must have carrier. A bridge passes if any of its ports has carrier, excluding guest ports.',
   ),
-  ping: may(TEXT, 'an IP address that must answer'),
-  script: may(PATH, 'a program that must exit with 0'),
-  interval: may(time(SECOND, DAY), 'how often it is looked at', '10s; 1s for carrier'),
-  timeout: may(time(SECOND, DAY), 'how long one look may take', '5s'),
+  ping: may(TEXT, 'An IP address that must respond to ping.'),
+  script: may(PATH, 'A program that must exit with status 0.'),
+  interval: may(time(SECOND, DAY), 'The interval between checks.', '10s, or 1s for carrier'),
+  timeout: may(time(SECOND, DAY), 'The timeout for one check.', '5s'),
 });
 
 /** Attributes that services and guests have in common. */
 const COMMON = {
-  name: must(NAME, 'it is `service:NAME` or `vm:NAME` in commands'),
-  domain: may(TEXT, 'a failover domain; without one all nodes are equal'),
-  autostart: may(FLAG, 'no: it stays disabled until an operator enables it', 'yes'),
+  name: must(NAME, 'The name. Commands refer to it as `service:NAME` or `vm:NAME`.'),
+  domain: may(TEXT, 'The failover domain. Without one, all nodes are equally preferred.'),
+  autostart: may(
+    FLAG,
+    'Start the service automatically. With `no`, it stays disabled until an operator enables it.',
+    'yes',
+  ),
   recovery: may(
     choice(...RECOVERIES),
-    '`restart` in place, then elsewhere; `relocate` at once; `disable`; `restart-disable`: restart in place, disable when that fails',
+    'The response to a failure. `restart` restarts the service on the same node, and relocates it if that fails. `relocate` moves it immediately. `disable` disables it. `restart-disable` restarts it on the same node, and disables it if that fails.',
     'restart',
   ),
-  max_restarts: may(integer(0, 1_000_000), 'restarts in place before it is relocated; 0: no limit', '0'),
-  restart_expire_time: may(rgTime(0, TEN_YEARS), 'after which a restart is forgotten; 0: never', '0'),
-  priority: may(
-    integer(0, 10_000),
-    'higher starts first, and its node rather survives when two nodes lose each other',
+  max_restarts: may(
+    integer(0, 1_000_000),
+    'The number of restarts on the same node before the service is relocated. 0 means no limit.',
     '0',
   ),
-  auto_failback: may(FAILBACK, '`on`, `off` or `live`', "domain's, else `<rm>`'s"),
+  restart_expire_time: may(
+    rgTime(0, TEN_YEARS),
+    'How long a restart counts toward `max_restarts`. 0 means forever.',
+    '0',
+  ),
+  priority: may(
+    integer(0, 10_000),
+    'Services with a higher priority start first, and their node is favored in a two-node fence race.',
+    '0',
+  ),
+  auto_failback: may(
+    FAILBACK,
+    'The failback policy for this service: `on`, `off` or `live`.',
+    'inherited from the domain, otherwise from `<rm>`',
+  ),
   failback_delay: may(
     time(0, DAY),
-    'only after the better node has been a member this long',
-    'that of `<rm>`',
+    'How long the preferred node must have been a member before the service fails back.',
+    'inherited from `<rm>`',
   ),
   exclusive: may(
     either(FLAG, integer(0, HIGHEST_EXCLUSIVE)),
-    '`1` (or yes, or any number but 2): alone on its node; `2`: prefers an empty node',
+    'With `1` (or yes, or any positive number except 2), the service runs alone on its node. With `2`, it only prefers an empty node.',
     'no',
   ),
   depend: may(
     TEXT,
-    'services that must be up first: `service:NAME` or `vm:NAME`, several separated by blanks or commas. One with `instances="all"` stands for its instance on the same node',
+    'Services that must be running first, as `service:NAME` or `vm:NAME`, separated by spaces or commas. For a service with `instances="all"`, the dependency is on its instance on the same node.',
   ),
   depend_mode: may(
     choice(...DEPEND_MODES),
-    '`hard`: on the same node, and stops when it stops; `soft`: must be up somewhere for a start',
+    'With `hard`, the service runs on the same node as its dependencies and stops when they stop. With `soft`, they only need to be running on some node when it starts.',
     'hard',
   ),
-  keep_apart: may(NAME, 'services that say the same never share a node'),
-  keep_together: may(NAME, 'services that say the same are always on one node'),
-  needs: may(TEXT, 'names of `<health>` entries that its node must pass, separated by blanks or commas'),
-  weight: may(integer(0, 1_000_000), 'how much load it is, when the least loaded node is chosen', '1'),
-  ...ignoring({ hardrecovery: 'a node is fenced when it is lost' }),
+  keep_apart: may(NAME, 'Services with the same value never run on the same node.'),
+  keep_together: may(NAME, 'Services with the same value always run on the same node.'),
+  needs: may(
+    TEXT,
+    'The `<health>` checks that a node must pass to run the service, separated by spaces or commas.',
+  ),
+  weight: may(
+    integer(0, 1_000_000),
+    'The load that the service represents when Picket chooses the least loaded node.',
+    '1',
+  ),
+  ...ignoring({ hardrecovery: 'a node is fenced only when it is lost' }),
 };
 
 /** Service attributes on a guest inside a service. They have no effect there, but rgmanager's tools wrote them. */
@@ -115,31 +138,31 @@ export const GUEST_INSIDE = ignoring(
   Object.fromEntries(
     Object.keys(COMMON)
       .filter((name) => name !== 'name')
-      .map((name) => [name, 'inside a service it has no effect; write it on the <service>']),
+      .map((name) => [name, 'it has no effect on a guest inside a service; set it on the <service>']),
   ),
 );
 
-const INSIDE = 'it belongs on a resource inside the service';
+const INSIDE = 'set it on a resource inside the service';
 
 export const SERVICE = element(
   {
     ...COMMON,
     instances: may(
       choice('1', 'all'),
-      '`all`: one instance on every node (of a restricted domain: on each of its nodes), called `service:NAME@NODE`; not for guests',
+      'With `all`, one instance named `service:NAME@NODE` runs on every node, or on every node of a restricted domain. Not available for guests.',
       '1',
     ),
     ...ignoring({
       nfslock:
-        'locks of NFS clients move with an <nfsserver> resource, which keeps its state on the shared file system',
-      nfs_client_cache: 'each check reads the list of exports again',
+        'NFS client locks move with an <nfsserver> resource, which keeps its state on the shared file system',
+      nfs_client_cache: 'the export list is read again for each check',
       __independent_subtree: INSIDE,
-      __max_restarts: `${INSIDE}; a service has max_restarts`,
-      __restart_expire_time: `${INSIDE}; a service has restart_expire_time`,
+      __max_restarts: `${INSIDE}, or use max_restarts`,
+      __restart_expire_time: `${INSIDE}, or use restart_expire_time`,
       __max_failures: INSIDE,
       __failure_expire_time: INSIDE,
     }),
-    __enforce_timeouts: may(FLAG, 'needs no saying: Picket always does', 'yes'),
+    __enforce_timeouts: may(FLAG, 'Accepted for compatibility. Picket always enforces timeouts.', 'yes'),
   },
   { holds: 'resources' },
 );
@@ -147,16 +170,23 @@ export const SERVICE = element(
 export const CALLED_ACTIONS = [
   ...(['start', 'stop', 'monitor', 'status', 'migrate', 'promote', 'demote', 'recover', 'reload'] as const),
 ];
-/** Actions that rgmanager's agents have besides. Picket never calls them. */
+/** Other actions of rgmanager's agents. Picket never calls them. */
 export const UNCALLED_ACTIONS = [
   ...(['reconfig', 'restart', 'kill', 'notify', 'validate-all', 'verify-all', 'meta-data'] as const),
 ];
 
 export const ACTION = element({
-  name: must(choice(...CALLED_ACTIONS, ...UNCALLED_ACTIONS), "rgmanager's `status` is read as `monitor`"),
-  depth: may(either(choice('*'), integer(0, 1000)), 'which depth of check; `*` is every one', '*'),
-  interval: may(rgTime(), 'how often; 0: never'),
-  timeout: may(rgTime(), "deadline of one call; 0: the agent's own"),
+  name: must(
+    choice(...CALLED_ACTIONS, ...UNCALLED_ACTIONS),
+    "The action. rgmanager's `status` is treated as `monitor`.",
+  ),
+  depth: may(
+    either(choice('*'), integer(0, 1000)),
+    'The check depth that these settings apply to. `*` means all depths.',
+    '*',
+  ),
+  interval: may(rgTime(), 'The interval between calls. 0 disables periodic calls.'),
+  timeout: may(rgTime(), "The timeout for one call. 0 selects the agent's default."),
 });
 
 export const INDEPENDENT_WORDS = ['non-critical'] as const;
@@ -165,25 +195,25 @@ export const INDEPENDENT_WORDS = ['non-critical'] as const;
 export const META_ATTRIBUTES = {
   __independent_subtree: may(
     either(FLAG, integer(0, 2), choice(...INDEPENDENT_WORDS)),
-    '`1`: its failure restarts only it and what is inside; `2` or `non-critical`: it is left stopped then, and the service is `partial`',
+    'With `1`, a failure restarts only this resource and its children. With `2` or `non-critical`, they stay stopped after a failure, and the service becomes `partial`.',
     'no',
   ),
   __max_restarts: may(
     integer(0, 1_000_000),
-    'restarts of an independent resource within `__restart_expire_time`; then the service fails. Counts when both are above 0',
+    'The number of restarts of an independent resource allowed within `__restart_expire_time` before the service fails. Applies only if both values are greater than 0.',
     'no limit',
   ),
-  __restart_expire_time: may(rgTime(0, TEN_YEARS), 'the time for `__max_restarts`'),
+  __restart_expire_time: may(rgTime(0, TEN_YEARS), 'The time window for `__max_restarts`.'),
   __max_failures: may(
     integer(0, 1_000_000),
-    'failed checks within `__failure_expire_time` that pass for healthy. Counts when both are above 0',
+    'The number of monitor failures tolerated within `__failure_expire_time`. Applies only if both values are greater than 0.',
     'none',
   ),
-  __failure_expire_time: may(rgTime(0, TEN_YEARS), 'the time for `__max_failures`'),
-  __enforce_timeouts: may(FLAG, 'needs no saying: Picket always does', 'yes'),
+  __failure_expire_time: may(rgTime(0, TEN_YEARS), 'The time window for `__max_failures`.'),
+  __enforce_timeouts: may(FLAG, 'Accepted for compatibility. Picket always enforces timeouts.', 'yes'),
 };
 
-const ALONE = 'a guest of its own is not part of a service';
+const ALONE = 'a standalone guest is not part of a service';
 
 /** The guest's own attributes come from its agent. */
 export const VM = element(
@@ -191,11 +221,11 @@ export const VM = element(
     ...COMMON,
     ...META_ATTRIBUTES,
     ...ignoring({
-      nfslock: 'it is for file systems',
-      nfs_client_cache: 'it is for NFS',
+      nfslock: 'it applies only to file systems',
+      nfs_client_cache: 'it applies only to NFS',
       __independent_subtree: ALONE,
-      __max_restarts: `${ALONE}; it has max_restarts`,
-      __restart_expire_time: `${ALONE}; it has restart_expire_time`,
+      __max_restarts: `${ALONE}; use max_restarts`,
+      __restart_expire_time: `${ALONE}; use restart_expire_time`,
     }),
   },
   { holds: 'resources' },
@@ -207,33 +237,41 @@ export const RM = element(
   {
     auto_failback: may(
       FAILBACK,
-      '`on`: a service moves back to a better node; `live`: only if it costs no downtime',
+      'The default failback policy. With `on`, a service moves back to a preferred node. With `live`, it moves back only if that causes no downtime.',
       'off',
     ),
-    failback_delay: may(time(0, DAY), 'only after the node has been there this long', '60s'),
+    failback_delay: may(
+      time(0, DAY),
+      'How long the preferred node must have been a member before services fail back.',
+      '60s',
+    ),
     status_poll_interval: may(
       rgTime(0, DAY),
-      'read and not needed: every resource is looked at by a timer of its own; see `<action>`',
+      'Accepted for compatibility. Each resource is monitored at its own interval; see `<action>`.',
       `${RM_DEFAULTS.statusPollInterval / SECOND}s`,
     ),
     max_parallel: may(
       integer(1, 1000),
-      'operations that one node carries out at a time',
+      'The maximum number of concurrent operations on one node.',
       String(RM_DEFAULTS.maxParallel),
     ),
     read_as: may(
       choice(...READ_AS),
-      'whose meaning `priority`, `exclusive`, `depend` and a missing `nofailback` have: see [below](#picket-or-rgmanager)',
-      '`rgmanager` in a file without `<heartbeat>`, else `picket`',
+      "Selects Picket's or rgmanager's semantics for `priority`, `exclusive`, `depend` and a missing `nofailback`. See [Picket or rgmanager](#picket-or-rgmanager).",
+      '`rgmanager` in a file without `<heartbeat>`, otherwise `picket`',
     ),
-    disabled: may(FLAG, '`yes` is refused: rgmanager did not run with it, since Pacemaker did', 'no'),
+    disabled: may(
+      FLAG,
+      '`yes` is rejected, because it marks a cluster that was managed by Pacemaker instead of rgmanager.',
+      'no',
+    ),
     ...ignoring({
       log_level: LOG,
       log_facility: LOG,
-      status_child_max: 'max_parallel bounds what runs at a time',
+      status_child_max: 'use max_parallel to limit concurrent operations',
       statusmax: OWN,
       transition_throttling: OWN,
-      central_processing: 'one node always decides',
+      central_processing: 'the coordinator always makes all decisions',
     }),
   },
   {
@@ -246,8 +284,8 @@ export const RM = element(
       vm: stands('any', VM),
     },
     ignored: {
-      events: 'one node always decides by the same rules; scripts for events are not run',
-      pvevm: 'it is a guest of Proxmox VE; write a <vm> when libvirt knows it',
+      events: 'the coordinator uses fixed rules and does not run event scripts',
+      pvevm: 'it defines a Proxmox VE guest; use <vm> once the guest is defined in libvirt',
     },
   },
 );

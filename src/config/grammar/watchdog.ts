@@ -1,14 +1,14 @@
-/** The grammar of `<watchdog>`: the device that resets a node which is not well. */
+/** The grammar of `<watchdog>`: the device that resets an unhealthy node. */
 import { element, may, PATH, time } from './rules.ts';
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 
 export const WATCHDOG = element({
-  device: may(PATH, 'the watchdog of each node', '/dev/watchdog'),
+  device: may(PATH, 'The watchdog device on each node.', '/dev/watchdog'),
   timeout: may(
     time(2 * SECOND, HOUR),
-    'the node is reset when its watchdog has not been fed for so long; whole seconds',
+    'The node is reset if its watchdog is not fed for this long. Must be a whole number of seconds.',
     '10s',
   ),
 });

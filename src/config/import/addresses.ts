@@ -1,7 +1,7 @@
 /**
- * The address of each node on each link. ha.cf does not have them: bcast and mcast name interfaces only, ucast
- * addresses without their node. A wrong guess would join two nodes under each other's name, so the administrator has to
- * say.
+ * Determines each node's address on each link. ha.cf does not contain this: bcast and mcast list only interfaces, and
+ * ucast lists addresses without their node. A wrong guess would swap the identities of two nodes, so the administrator
+ * must provide the addresses.
  */
 import { canonicalIp, unusableIp } from '#src/config/address.ts';
 import { isSameNode } from '#src/config/node-names.ts';
@@ -41,11 +41,11 @@ export function assignAddresses(
       [...new Set(media.flatMap(({ device, ip }) => (device === link && ip !== undefined ? [ip] : [])))],
     ]),
   );
-  for (const wish of given) {
-    // A missing node or link of ha.cf is a problem that was reported already.
-    const isKnown = nodes.some((node) => isSameNode(node, wish.node));
+  for (const option of given) {
+    // A node or link that is missing from ha.cf has already been reported.
+    const isKnown = nodes.some((node) => isSameNode(node, option.node));
     if (links.length === 0 || (!isKnown && !haCf.hasAllNodes)) continue;
-    const found = place(wish, nodes, links, named);
+    const found = place(option, nodes, links, named);
     if ('problem' in found) findings.problem(COMMAND_LINE, found.problem);
     else addresses.get(found.node)?.set(found.link, found.ip);
   }
@@ -69,23 +69,23 @@ function place(
   named: ReadonlyMap<string, readonly string[]>,
 ): { readonly node: string; readonly link: string; readonly ip: string } | { readonly problem: string } {
   const node = nodes.find((each) => each.toLowerCase() === name.toLowerCase());
-  if (node === undefined) return { problem: hinted(`there is no node "${name}"`, suggestion(name, nodes)) };
+  if (node === undefined) return { problem: hinted(`unknown node "${name}"`, suggestion(name, nodes)) };
   const ip = canonicalIp(text);
-  const why = ip === undefined ? 'it is no IP address' : unusableIp(ip);
+  const why = ip === undefined ? 'it is not an IP address' : unusableIp(ip);
   if (ip === undefined || why !== undefined)
-    return { problem: `${node} can't have the address ${text}: ${why}` };
+    return { problem: `${node} cannot use the address ${text}: ${why}` };
   if (link !== undefined && !links.includes(link))
-    return { problem: hinted(`there is no link "${link}"`, suggestion(link, links)) };
-  const [speaking, second] = links.filter((each) => named.get(each)?.includes(ip) === true);
+    return { problem: hinted(`unknown link "${link}"`, suggestion(link, links)) };
+  const [matching, second] = links.filter((each) => named.get(each)?.includes(ip) === true);
   const only = links.length === 1 ? links[0] : undefined;
-  const found = link ?? only ?? (second === undefined ? speaking : undefined);
+  const found = link ?? only ?? (second === undefined ? matching : undefined);
   if (found !== undefined) return { node, link: found, ip };
   return {
-    problem: `is ${ip} the address of ${node} on ${links.join(' or ')}? Write ${node}/${links[0]}=${ip}`,
+    problem: `${ip} could be the address of ${node} on ${links.join(' or ')}; specify the link, as in ${node}/${links[0]}=${ip}`,
   };
 }
 
-/** Gives the last node without an address the last address of ucast lines that nobody has. */
+/** If exactly one node and one ucast address remain, assigns that address to that node. */
 function complete(
   { nodes, file }: HaCf,
   link: string,
@@ -102,7 +102,7 @@ function complete(
   addresses.get(node.value)?.set(link, ip);
   findings.note(
     { file, line: undefined },
-    `${ip} became the address of ${node.value} on ${link}: it is the only one left`,
+    `${ip} was assigned to ${node.value} on ${link}, because it is the only remaining address`,
   );
 }
 
@@ -117,9 +117,11 @@ function reportMissing(
   if (missing.length === 0) return;
   const options = missing.map(({ value }) => `--address ${value}${several ? `/${link}` : ''}=IP`).join(' ');
   const known =
-    named.length === 0 ? '' : `; its ucast lines name ${named.join(' and ')}, but not whose they are`;
+    named.length === 0
+      ? ''
+      : `; the ucast lines list ${named.join(' and ')}, but not the nodes they belong to`;
   findings.problem(
     media.find(({ device }) => device === link)?.place ?? { file, line: undefined },
-    `which address has each node on ${link}? Add ${options}${known}`,
+    `the node addresses on ${link} are unknown. Add ${options}${known}`,
   );
 }

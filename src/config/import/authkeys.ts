@@ -1,8 +1,8 @@
-/** Heartbeat's authkeys: read only to explain what becomes of it. Its keys are neither taken over nor shown. */
+/** Reads Heartbeat's authkeys only to explain why it is replaced. Its keys are never imported or shown. */
 import type { Finding } from './findings.ts';
 import { readGroups, type SourceText } from './ha-cf-lines.ts';
 
-/** Explains why Picket gets a new key: the one that Heartbeat signs with never seals Picket's messages. */
+/** Explains why Picket generates a new key instead of reusing Heartbeat's signing key. */
 export function explainAuthkeys(source: SourceText): Finding {
   const groups = readGroups(source);
   const auth = groups.find(({ words }) => words[0] === 'auth');
@@ -10,11 +10,11 @@ export function explainAuthkeys(source: SourceText): Finding {
   const method = used?.words[1]?.toLowerCase();
   const why =
     method === 'crc'
-      ? 'crc has no key at all'
-      : `its ${method === 'md5' || method === 'sha1' ? `${method} ` : ''}key is a word made for signing, too weak for Picket, which also encrypts`;
+      ? 'crc does not use a key'
+      : `the ${method === 'md5' || method === 'sha1' ? `${method} ` : ''}key is a signing passphrase, which is too weak for Picket's encryption`;
   return {
     file: source.file,
     line: used?.place.line,
-    message: `a new random key takes the place of this one: ${why}`,
+    message: `this key is replaced with a new random key: ${why}`,
   };
 }

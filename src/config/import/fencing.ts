@@ -1,6 +1,6 @@
 /**
- * Converts Heartbeat's STONITH devices to `<fencedevices>` and the `<fence>` of each node. What can't be proved to
- * switch a node off is never passed off as fencing.
+ * Converts Heartbeat's STONITH devices to `<fencedevices>` and each node's `<fence>`. A device that cannot confirm that
+ * a node is off is never imported as fencing.
  */
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
 import { type Findings, hinted, type Place } from './findings.ts';
@@ -20,15 +20,15 @@ export interface GivenOutlet {
 
 export interface FencingOptions {
   readonly outlets: readonly GivenOutlet[];
-  /** Import although a node has no fence device that proves anything. */
+  /** Import even if a node has no reliable fence device. */
   readonly noFencing: boolean;
   /** The file that a `stonith` line names, if it could be read. */
   readonly stonithFile: SourceText | undefined;
-  /** Folder of the password files on the nodes. */
+  /** The directory for the password files on the nodes. */
   readonly folder: string;
 }
 
-/** A password file, to be written beside cluster.xml and readable by its owner alone. */
+/** A password file. It is written next to cluster.xml and is readable only by its owner. */
 export interface SecretFile {
   readonly name: string;
   readonly text: string;
@@ -40,7 +40,7 @@ export interface ConvertedFencing {
   readonly methods: ReadonlyMap<string, readonly XmlText[]>;
   readonly allowNone: boolean;
   readonly secrets: readonly SecretFile[];
-  /** cluster.xml itself holds a secret. */
+  /** Whether cluster.xml itself contains a secret. */
   readonly secretInside: boolean;
 }
 
@@ -51,9 +51,9 @@ interface Draft {
   readonly devices: Map<string, XmlText>;
   readonly methods: Map<string, XmlText[]>;
   readonly secrets: SecretFile[];
-  /** Names of the devices so far, by their values: a line may be repeated for each host that reaches the device. */
+  /** Device names by their values, because a line may be repeated for each host that can reach the device. */
   readonly seen: Map<string, string>;
-  /** Node of each management controller, by its address. */
+  /** The node that each BMC belongs to, by BMC address. */
   readonly controllers: Map<string, string>;
   operator: boolean;
   secretInside: boolean;
@@ -75,7 +75,7 @@ export function convertFencing(haCf: HaCf, options: FencingOptions, findings: Fi
   for (const { node } of options.outlets) {
     if (haCf.hasAllNodes && findNode(haCf, node) === undefined) {
       const names = haCf.nodes.map(({ value }) => value);
-      const message = hinted(`there is no node "${node}"`, suggestion(node, names));
+      const message = hinted(`unknown node "${node}"`, suggestion(node, names));
       findings.problem({ file: '--outlet', line: undefined }, message);
     }
   }
@@ -85,10 +85,10 @@ export function convertFencing(haCf: HaCf, options: FencingOptions, findings: Fi
   const names = bare.map(({ value }) => value).join(', ');
   const whole = { file: haCf.file, line: undefined };
   if (bare.length > 0 && (options.noFencing || draft.operator)) {
-    const message = `without a fence device: ${names}. When such a node is lost, nothing of it starts elsewhere before an operator says picket confirm-down`;
+    const message = `no fence device for ${names}. If such a node is lost, its services are not recovered until an operator runs picket confirm-down`;
     findings.note(whole, message);
   } else if (bare.length > 0 && findings.problems.length === before) {
-    const message = `no fence device switches off ${names}, and Picket starts nothing of a lost node elsewhere before it is off`;
+    const message = `no fence device can power off ${names}, and Picket recovers services only after a lost node is confirmed off`;
     findings.problem(
       whole,
       `${message}; import with --no-fencing, then add <fencedevices> and <fence> (docs/fencing.md)`,
@@ -115,12 +115,12 @@ function convertLine(directive: Directive, draft: Draft): void {
     return;
   }
   const plugin = findPlugin(type);
-  // With --no-fencing the administrator has decided about all these devices.
+  // With --no-fencing, the administrator has accepted that these devices are skipped.
   const refuse = (message: string): void =>
     options.noFencing ? findings.note(place, message) : findings.problem(place, message);
   if (plugin === undefined) {
     const near = didYouMean(type, PLUGIN_NAMES);
-    const hint = near === undefined ? '' : `${near} Else `;
+    const hint = near === undefined ? '' : `${near} Otherwise `;
     refuse(
       `no fence agent is known for the STONITH plugin "${type}": ${hint}import with --no-fencing, then write a <fencedevice> for it`,
     );
@@ -129,16 +129,19 @@ function convertLine(directive: Directive, draft: Draft): void {
   switch (plugin.kind) {
     case 'operator':
       draft.operator = true;
-      findings.note(place, `${type} became picket confirm-down: an operator confirms that the node is off`);
+      findings.note(
+        place,
+        `${type} is replaced by picket confirm-down, with which an operator confirms that the node is off`,
+      );
       return;
     case 'unsafe':
       refuse(
-        `the STONITH plugin ${type} is no fencing: ${plugin.why}; import with --no-fencing, then add real fence devices`,
+        `the STONITH plugin ${type} is not safe for fencing: ${plugin.why}; import with --no-fencing, then add real fence devices`,
       );
       return;
     case 'by-hand':
       refuse(
-        `the STONITH plugin ${type} is not converted; import with --no-fencing, then write: ${plugin.write}`,
+        `the STONITH plugin ${type} cannot be converted automatically; import with --no-fencing, then add: ${plugin.write}`,
       );
       return;
     case 'converted':
@@ -156,10 +159,13 @@ function fromFile({ words, place }: Directive, { options, findings }: Draft): re
   }
   if (options.stonithFile !== undefined)
     return [type, ...readGroups(options.stonithFile).flatMap((group) => group.words)];
-  const message = `the parameters of stonith ${type} stand in ${file}, which is not here`;
-  if (options.noFencing) findings.note(place, `${message}: it is left out`);
+  const message = `the parameters of stonith ${type} are in ${file}, which could not be read`;
+  if (options.noFencing) findings.note(place, `${message}; the device is skipped`);
   else
-    findings.problem(place, `${message}; put it there, or write its content behind "stonith_host * ${type}"`);
+    findings.problem(
+      place,
+      `${message}; provide the file, or put its content after "stonith_host * ${type}"`,
+    );
   return undefined;
 }
 
@@ -174,7 +180,7 @@ function convertDevice(
   const { parameters, required } = plugin;
   if (values.length < required || values.length > parameters.length) {
     const usage = parameters.map((name, index) => (index < required ? name : `[${name}]`)).join(' ');
-    findings.problem(place, `${type} takes: ${usage}; here are ${values.length} values`);
+    findings.problem(place, `${type} expects ${usage}, but got ${values.length} values`);
     return;
   }
   const named = Object.fromEntries(parameters.map((name, index) => [name, values[index]]));
@@ -184,11 +190,11 @@ function convertDevice(
     const list = open.flatMap((name) => (named[name] === undefined ? [] : `${name} ${named[name]}`));
     findings.problem(
       place,
-      `${type}: not all of these values have a counterpart in the fence agent: ${list.join(', ')}`,
+      `${type}: some of these values have no equivalent in the fence agent: ${list.join(', ')}`,
     );
     return;
   }
-  // With AUTO as host list external/rackpdu asks the switch for its outlets.
+  // With the host list AUTO, external/rackpdu queries the switch for its outlets.
   const all = plugin.switches === 'all' || (plugin.outlets !== undefined && values[0] === 'AUTO');
   if (all) convertSwitch(plugin, device, undefined, place, draft);
   else {
@@ -196,16 +202,16 @@ function convertDevice(
     const hosts = names.map((name) => [name, findNode(draft.haCf, name)] as const);
     for (const [name, node] of hosts)
       if (node === undefined && draft.haCf.hasAllNodes)
-        findings.problem(place, `${type}: "${name}" is no node of this file`);
+        findings.problem(place, `${type}: "${name}" is not a node in this file`);
     const nodes = hosts.flatMap(([, node]) => node ?? []);
     if (plugin.outlets !== undefined) convertSwitch(plugin, device, nodes, place, draft);
     else if (hosts.length > 1)
-      findings.problem(place, `${type}: a management controller switches one node, not ${values[0]}`);
+      findings.problem(place, `${type}: a BMC controls only one node, not ${values[0]}`);
     else for (const node of nodes) convertController(plugin, device, node, place, draft);
   }
 }
 
-/** Adds a management controller. One for two nodes, as in a copied line, is a problem: fences hit the wrong node. */
+/** Adds a BMC. One BMC for two nodes, as in a copied line, is rejected because it would fence the wrong node. */
 function convertController(
   plugin: Plugin,
   device: ConvertedDevice,
@@ -221,11 +227,11 @@ function convertController(
   else
     draft.findings.problem(
       place,
-      `${node} is fenced by the management controller ${ipaddr}, as ${owner} is: each node has its own, or the wrong one would be switched off`,
+      `${node} is fenced by the same BMC (${ipaddr}) as ${owner}; give each node its own BMC, or the wrong node will be powered off`,
     );
 }
 
-/** Adds a power switch. `hosts`: the nodes on it; undefined when the plugin is not told. */
+/** Adds a power switch. `hosts` lists the connected nodes, or is undefined if the plugin has no host list. */
 function convertSwitch(
   plugin: Plugin,
   device: ConvertedDevice,
@@ -247,21 +253,21 @@ function convertSwitch(
   const missing = found.filter(({ outlet }) => outlet === undefined).map(({ node }) => node);
   if (plugin.outlets === 'numbers' && missing.length > 0) {
     const wanted = missing.map((node) => `--outlet ${node}=NUMBER`).join(' ');
-    const message = `${device.agent} knows the outlets of ${address} by their numbers only; add ${wanted}`;
-    if (options.noFencing) findings.note(place, `${message}: left out`);
+    const message = `${device.agent} identifies the outlets of ${address} only by number; add ${wanted}`;
+    if (options.noFencing) findings.note(place, `${message}. The device is skipped`);
     else findings.problem(place, message);
     return;
   }
   if (missing.length > 0)
     findings.note(
       place,
-      `the outlets of ${address} are taken to be called as the nodes are (${missing.join(', ')}); if not, say --outlet NODE=NAME`,
+      `the outlets of ${address} are assumed to be named after the nodes (${missing.join(', ')}); if they are not, use --outlet NODE=NAME`,
     );
   const name = addDevice(draft, plugin, device, undefined, place);
   for (const { node, outlet } of found) addMethod(draft, node, plugin, name, outlet?.plug ?? node);
 }
 
-/** Adds a device and returns its name; an equal one is reused. */
+/** Adds a device and returns its name. An identical device is reused. */
 function addDevice(
   draft: Draft,
   plugin: Plugin,
@@ -287,7 +293,7 @@ function addDevice(
     draft.secretInside = true;
     draft.findings.note(
       place,
-      `${device.agent} takes the SNMP community only as an attribute: keep cluster.xml readable by root alone`,
+      `${device.agent} accepts the SNMP community only as an attribute, so keep cluster.xml readable only by root`,
     );
   }
   draft.devices.set(name, { name: 'fencedevice', attributes });

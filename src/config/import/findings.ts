@@ -1,6 +1,6 @@
-/** Findings of an import, for the administrator: what it assumed, and what it can't decide alone. */
+/** Import findings for the administrator: the assumptions made, and the problems that need a decision. */
 
-/** A line of one of Heartbeat's files; without a number the file as a whole. */
+/** A line in one of Heartbeat's files, or the whole file if there is no line number. */
 export interface Place {
   readonly file: string;
   /** Line number, 1-based. */
@@ -8,20 +8,20 @@ export interface Place {
 }
 
 export interface Finding extends Place {
-  /** A sentence or two. Never holds a password. */
+  /** A sentence or two. Never contains a password. */
   readonly message: string;
 }
 
 export interface Findings {
-  /** Assumptions and differences, for reading. */
+  /** Informational notes about assumptions and differences. */
   readonly notes: readonly Finding[];
-  /** Problems: with any of them nothing is written. */
+  /** If there are any problems, nothing is written. */
   readonly problems: readonly Finding[];
   note(place: Place, message: string): void;
   problem(place: Place, message: string): void;
 }
 
-export const REMARK_HINT = 'if a remark begins there, write # before it';
+export const REMARK_HINT = 'if this is the start of a comment, put # before it';
 
 export function createFindings(): Findings {
   const notes: Finding[] = [];
@@ -34,12 +34,12 @@ export function createFindings(): Findings {
   };
 }
 
-/** `ha.cf:12: auto_failback legacy became on`. */
+/** Formats a finding as `ha.cf:12: message`. */
 export function formatFinding({ file, line, message }: Finding): string {
   return `${file}${line === undefined ? '' : `:${line}`}: ${message}`;
 }
 
-/** `there is no node "gama" (did you mean "gamma"?)`: the hint only where there is one. */
+/** Appends the hint, if any: `unknown node "gama" (did you mean "gamma"?)`. */
 export function hinted(message: string, hint: string | undefined): string {
   return hint === undefined ? message : `${message} (${hint})`;
 }

@@ -1,4 +1,4 @@
-/** ha.cf and haresources cut into words, as Heartbeat cuts them. Format: ha.cf(5). */
+/** Tokenizes ha.cf and haresources the way Heartbeat does. See ha.cf(5). */
 import type { Millis } from '#src/host/ports.ts';
 import type { Place } from './findings.ts';
 
@@ -9,21 +9,21 @@ export interface SourceText {
 }
 
 export interface Directive {
-  /** First word of the line, in small letters; see readDirectives for `udp`. */
+  /** The first word of the line, in lowercase. See readDirectives for `udp`. */
   readonly word: string;
   /** First word as it is written. */
   readonly written: string;
-  /** The rest of the line, cut at blanks. */
+  /** The rest of the line, split at whitespace. */
   readonly words: readonly string[];
-  /** The rest of the line, cut at blanks and commas: how Heartbeat reads the directives that take simple values. */
+  /** The rest of the line, split at whitespace and commas, as Heartbeat does for directives with simple values. */
   readonly values: readonly string[];
   readonly place: Place;
 }
 
-/** Reads one directive per line; `#` begins a comment anywhere in it. `udp` is the first name of bcast. */
+/** Reads one directive per line. `#` starts a comment anywhere in a line. `udp` is the old name for bcast. */
 export function readDirectives({ file, text }: SourceText): readonly Directive[] {
   return physicalLines(text).flatMap(({ line, content }) => {
-    const [written, ...words] = cut(content);
+    const [written, ...words] = tokenize(content);
     if (written === undefined) return [];
     const name = written.toLowerCase();
     const word = name === 'udp' ? 'bcast' : name;
@@ -35,7 +35,7 @@ export function valuesOf(words: readonly string[]): readonly string[] {
   return words.flatMap((each) => each.split(',').filter((value) => value !== ''));
 }
 
-/** Reads logical lines as words: a backslash at the end joins a line with the next. The place is that of the first. */
+/** Tokenizes logical lines, which a trailing backslash continues. The place is that of the first physical line. */
 export function readGroups({
   file,
   text,
@@ -43,11 +43,11 @@ export function readGroups({
   const groups: { words: string[]; place: Place }[] = [];
   let open: { words: string[]; place: Place } | undefined;
   for (const { line, content } of physicalLines(text)) {
-    const goesOn = /\\\s*$/.test(content);
-    const words = cut(goesOn ? content.replace(/\\\s*$/, ' ') : content);
+    const continues = /\\\s*$/.test(content);
+    const words = tokenize(continues ? content.replace(/\\\s*$/, ' ') : content);
     open ??= { words: [], place: { file, line } };
     open.words.push(...words);
-    if (goesOn) continue;
+    if (continues) continue;
     if (open.words.length > 0) groups.push(open);
     open = undefined;
   }
@@ -56,8 +56,8 @@ export function readGroups({
 }
 
 /**
- * A time of ha.cf in whole milliseconds: a bare number means seconds, also with a fraction; `ms` and `us` may follow.
- * Undefined for everything else, as Heartbeat refuses it.
+ * Parses an ha.cf duration into whole milliseconds. The number may have a fraction, and means seconds unless `ms` or
+ * `us` follows. Returns undefined for anything else, which Heartbeat also rejects.
  */
 export function parseHeartbeatTime(text: string): Millis | undefined {
   const found = /^(\d+\.?\d*|\.\d+)(ms|msec|us|usec|s|sec)?$/i.exec(text);
@@ -73,6 +73,6 @@ function physicalLines(text: string): readonly { readonly line: number; readonly
     .map((content, index) => ({ line: index + 1, content: content.replace(/#.*/, '') }));
 }
 
-function cut(text: string): string[] {
+function tokenize(text: string): string[] {
   return text.split(/\s+/).filter((word) => word !== '');
 }

@@ -1,4 +1,4 @@
-/** Reads ha.cf for the rest of the import. Every directive is taken over, or reported with its line and the reason. */
+/** Reads ha.cf. Every directive is either imported, or reported with its line number and the reason. */
 
 import { canonicalIp, unusableIp } from '#src/config/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
@@ -12,7 +12,7 @@ export interface Given<T> {
   readonly place: Place;
 }
 
-/** A network for heartbeats: one per line of ha.cf, so an interface may come more than once. */
+/** A heartbeat network. There is one per ha.cf line, so an interface may appear more than once. */
 export interface Medium {
   readonly device: string;
   /** Address of a peer, with ucast only. */
@@ -26,7 +26,7 @@ export interface HaCf {
   readonly file: string;
   readonly cluster: string | undefined;
   readonly nodes: readonly Given<string>[];
-  /** False when a node may be missing. That is reported, so an unknown node elsewhere is not another problem. */
+  /** False if a node may be missing. That is already reported, so unknown nodes elsewhere are not reported again. */
   readonly hasAllNodes: boolean;
   readonly times: Readonly<Partial<Record<(typeof TIMES)[number], Given<Millis>>>>;
   readonly port: number | undefined;
@@ -63,15 +63,15 @@ const READERS: Readonly<Record<string, Reader>> = {
   ping_group: ({ words, place }, draft, findings) => {
     readPings(words.slice(1), place, draft, findings);
     if (words[0] !== undefined)
-      findings.note(place, `the addresses of ping_group ${words[0]} count each on its own`);
+      findings.note(place, `the addresses in ping_group ${words[0]} are treated as separate ping targets`);
   },
   auto_failback: readAutoFailback,
   nice_failback: ({ values, place }, draft, findings) => {
-    // nice_failback is the old name for the opposite: services stay where they are.
+    // nice_failback is the old, inverted option: services stay where they are.
     const nice = TRUE.has(values[0]?.toLowerCase() ?? '');
     draft.autoFailback = { value: nice ? 'off' : 'on', place };
     const line = ['nice_failback', ...values.slice(0, 1)].join(' ');
-    findings.note(place, `${line} became auto_failback="${draft.autoFailback.value}"`);
+    findings.note(place, `${line} was converted to auto_failback="${draft.autoFailback.value}"`);
   },
   stonith: (directive, draft) => void draft.stonith.push(directive),
   stonith_host: (directive, draft) => void draft.stonith.push(directive),
@@ -79,21 +79,21 @@ const READERS: Readonly<Record<string, Reader>> = {
   pacemaker: readPacemaker,
   autojoin: ({ values, place }, _draft, findings) => {
     if ((values[0] ?? 'none').toLowerCase() !== 'none')
-      findings.note(place, `autojoin ${values[0]}: only the nodes that stand in the file are in the cluster`);
+      findings.note(place, `autojoin ${values[0]}: only the nodes listed in the file can join the cluster`);
   },
   respawn: readRespawn,
   failfast: readRespawn,
 };
 
-// Directives of ha.cf that need no counterpart in cluster.xml, each with the reason that the administrator reads.
+// ha.cf directives that have no equivalent in cluster.xml, each with the reason shown to the administrator.
 
-const JOURNAL = 'Picket logs to the journal; PICKET_LOG in the environment of picketd sets how much';
-const WIRE = 'it shaped the messages of Heartbeat, which Picket does not speak';
-const SERIAL = 'Picket speaks over IP networks only';
-const SYSTEMD = 'the unit picket.service decides this';
-const CRM = 'it is for Pacemaker';
+const JOURNAL = 'Picket logs to the journal; set the log level with PICKET_LOG in the environment of picketd';
+const WIRE = "it applies to Heartbeat's protocol, which Picket does not use";
+const SERIAL = 'Picket communicates only over IP networks';
+const SYSTEMD = 'this is configured in picket.service';
+const CRM = 'it applies only to Pacemaker';
 
-const LEFT_OUT: Readonly<Record<string, string>> = {
+const SKIPPED: Readonly<Record<string, string>> = {
   debug: JOURNAL,
   debugfile: JOURNAL,
   logfile: JOURNAL,
@@ -108,15 +108,15 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   traditional_compression: WIRE,
   msgfmt: WIRE,
   max_rexmit_delay: WIRE,
-  hbgenmethod: 'Picket tells the starts of a node apart by the boot and a counter on its disk',
-  uuidfrom: 'nodes are told apart by nodeid',
-  serial: `${SERIAL}: the serial line is no link any more; let a second network take its place`,
+  hbgenmethod: 'Picket identifies each start of a node by its boot ID and a counter on disk',
+  uuidfrom: 'nodes are identified by nodeid',
+  serial: `${SERIAL}; replace the serial line with a second network`,
   baud: SERIAL,
   hopfudge: SERIAL,
   openais: SERIAL,
   rds: SERIAL,
   hbaping: 'Picket pings IP addresses only',
-  ping6: 'write <ping address="..."/> by hand if the address is to have a say between two nodes',
+  ping6: 'add <ping address="..."/> manually to use the address as a tiebreaker between two nodes',
   realtime: SYSTEMD,
   rtprio: SYSTEMD,
   normalpoll: SYSTEMD,
@@ -124,12 +124,11 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   coreroot: SYSTEMD,
   memreserve: SYSTEMD,
   env: SYSTEMD,
-  apiauth: 'who may command the cluster is decided by the group of the socket /run/picket/control.sock',
-  deadping: 'Picket asks its ping targets when a node is lost, not all the time',
+  apiauth: 'access is controlled by the group of the socket /run/picket/control.sock',
+  deadping: 'Picket pings its targets only when a node is lost, not continuously',
   use_apphbd: 'systemd restarts picketd when it hangs (WatchdogSec)',
-  watchdog:
-    'systemd restarts picketd when it hangs (WatchdogSec), and the other node fences a host that hangs',
-  quorum_server: 'picket-witness on a third host does the same, see docs/witness.md',
+  watchdog: 'systemd restarts picketd when it hangs (WatchdogSec), and the peer fences a host that hangs',
+  quorum_server: 'use picket-witness on a third host instead; see docs/witness.md',
   record_config_changes: CRM,
   record_pengine_inputs: CRM,
   enable_config_writes: CRM,
@@ -150,7 +149,7 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
     autoFailback: undefined,
     stonith: [],
   };
-  const known = [...Object.keys(READERS), ...Object.keys(LEFT_OUT)];
+  const known = [...Object.keys(READERS), ...Object.keys(SKIPPED)];
   for (const directive of readDirectives(source)) {
     const { word, written, place } = directive;
     const read = Object.hasOwn(READERS, word) ? READERS[word] : undefined;
@@ -159,9 +158,9 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
       const meant = withoutRemark(directive, findings);
       if (word === 'node' && findings.problems.length > before) draft.hasAllNodes = false;
       if (meant !== undefined) read(meant, draft, findings);
-    } else if (Object.hasOwn(LEFT_OUT, word)) findings.note(place, `${word} is left out: ${LEFT_OUT[word]}`);
+    } else if (Object.hasOwn(SKIPPED, word)) findings.note(place, `${word} is skipped: ${SKIPPED[word]}`);
     else {
-      const message = `"${written}" is no directive of ha.cf`;
+      const message = `"${written}" is not an ha.cf directive`;
       findings.problem(
         place,
         isMark(written) ? `${message}; ${REMARK_HINT}` : hinted(message, didYouMean(word, known)),
@@ -170,11 +169,11 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
   }
   const whole = { file: source.file, line: undefined };
   if (draft.nodes.length === 0 && draft.hasAllNodes) {
-    findings.problem(whole, 'no node is named; add "node NAME ..." with all nodes of the cluster');
+    findings.problem(whole, 'no nodes are defined; add "node NAME ..." with all cluster nodes');
     draft.hasAllNodes = false;
   }
   if (draft.media.length === 0)
-    findings.problem(whole, 'no network is named; a bcast, mcast or ucast line is needed');
+    findings.problem(whole, 'no network is defined; add a bcast, mcast or ucast line');
   return draft;
 }
 
@@ -185,17 +184,17 @@ function readTime(name: (typeof TIMES)[number]): Reader {
     else
       findings.problem(
         place,
-        `${name} must be a time such as 10, 1.5 or 500ms${not(values)}; a bare number means seconds`,
+        `${name} must be a duration such as 10, 1.5 or 500ms${not(values)}; a number without a unit means seconds`,
       );
   };
 }
 
 function readNode({ values, place }: Directive, draft: Draft, findings: Findings): void {
-  if (values.length === 0) findings.problem(place, 'node names no node');
+  if (values.length === 0) findings.problem(place, 'node requires at least one node name');
   for (const value of values) {
-    const twin = draft.nodes.find((node) => node.value.toLowerCase() === value.toLowerCase());
-    if (twin === undefined) draft.nodes.push({ value, place });
-    else findings.note(place, `node ${value} is named in line ${twin.place.line} already`);
+    const duplicate = draft.nodes.find((node) => node.value.toLowerCase() === value.toLowerCase());
+    if (duplicate === undefined) draft.nodes.push({ value, place });
+    else findings.note(place, `node ${value} is already listed on line ${duplicate.place.line}`);
   }
 }
 
@@ -207,7 +206,7 @@ function readPort({ values, place }: Directive, draft: Draft, findings: Findings
   }
   draft.port = port;
   if (draft.media.length > 0) {
-    const message = `udpport ${port} holds for all links; Heartbeat used it only for those in later lines`;
+    const message = `udpport ${port} applies to all links; Heartbeat applied it only to links defined after it`;
     findings.note(place, message);
   }
 }
@@ -218,12 +217,12 @@ function readMulticast(
   findings: Findings,
 ): void {
   if (device === undefined) {
-    findings.problem(place, `${word} names no interface`);
+    findings.problem(place, `${word} requires an interface`);
     return;
   }
   draft.media.push({ device: linkName(device), ip: undefined, place });
   if (port !== undefined && port !== String(draft.port ?? 694))
-    findings.note(place, `the port ${port} of ${word} is left out: udpport holds for all links`);
+    findings.note(place, `port ${port} of ${word} is skipped: udpport applies to all links`);
 }
 
 function readUnicast(
@@ -237,16 +236,17 @@ function readUnicast(
   }
   const address = canonicalIp(ip);
   const why =
-    address === undefined ? 'it is no IP address, and names are not looked up' : unusableIp(address);
+    address === undefined ? 'it is not an IP address, and host names are not resolved' : unusableIp(address);
   draft.media.push({ device: linkName(device), ip: why === undefined ? address : undefined, place });
-  if (why !== undefined) findings.note(place, `the address ${ip} of ${word} is left out: ${why}`);
+  if (why !== undefined) findings.note(place, `the ${word} address ${ip} is skipped: ${why}`);
 }
 
 function readPings(words: readonly string[], place: Place, draft: Draft, findings: Findings): void {
   for (const word of words) {
     const ip = canonicalIp(word);
-    const why = ip === undefined ? 'it is no IP address, and names are not looked up' : unusableIp(ip);
-    if (ip === undefined || why !== undefined) findings.note(place, `ping ${word} is left out: ${why}`);
+    const why =
+      ip === undefined ? 'it is not an IP address, and host names are not resolved' : unusableIp(ip);
+    if (ip === undefined || why !== undefined) findings.note(place, `ping ${word} is skipped: ${why}`);
     else if (!draft.pings.some(({ value }) => value === ip)) draft.pings.push({ value: ip, place });
   }
 }
@@ -254,7 +254,10 @@ function readPings(words: readonly string[], place: Place, draft: Draft, finding
 function readAutoFailback({ values, place }: Directive, draft: Draft, findings: Findings): void {
   const word = values[0]?.toLowerCase() ?? '';
   if (word === 'legacy')
-    findings.note(place, 'auto_failback legacy became "on": services go back to their node, as they did');
+    findings.note(
+      place,
+      'auto_failback legacy was converted to "on": services still move back to their preferred node',
+    );
   else if (!TRUE.has(word) && !FALSE.has(word)) {
     findings.problem(place, `auto_failback must be on, off or legacy${not(values.slice(0, 1))}`);
     return;
@@ -263,9 +266,9 @@ function readAutoFailback({ values, place }: Directive, draft: Draft, findings: 
 }
 
 function readPacemaker({ word, values: [value = ''], place }: Directive, _: Draft, findings: Findings): void {
-  // Without a value the directive changed nothing.
+  // Without a value, the directive had no effect.
   if (value === '' || FALSE.has(value.toLowerCase())) return;
-  const message = `${word} ${value}: the services of this cluster stand in Pacemaker's CIB, not in haresources, and that is not read`;
+  const message = `${word} ${value}: this cluster defines its services in Pacemaker's CIB instead of haresources, and the CIB cannot be imported`;
   findings.problem(
     place,
     `${message}; write them as <service> elements (docs/cluster-xml.md), and import ha.cf without this line`,
@@ -275,28 +278,28 @@ function readPacemaker({ word, values: [value = ''], place }: Directive, _: Draf
 function readRespawn({ word, words, place }: Directive, _: Draft, findings: Findings): void {
   const program = words[1] ?? words[0];
   if (program === undefined) {
-    findings.note(place, `${word} names no program`);
+    findings.note(place, `${word} does not specify a program`);
     return;
   }
   const name = program.split('/').at(-1) ?? program;
   const instead: Readonly<Record<string, string>> = {
     ipfail:
-      'ping targets only keep a node that is cut off from fencing; for a move when a router is out of reach, see <health> in docs/cluster-xml.md',
-    dopd: 'DRBD asks Picket through its fence-peer handler instead of dopd',
-    ccm: 'Picket does this itself',
+      'ping targets only prevent an isolated node from fencing; to move services when a router is unreachable, see <health> in docs/cluster-xml.md',
+    dopd: 'DRBD contacts Picket through its fence-peer handler instead of dopd',
+    ccm: 'Picket manages membership itself',
   };
   findings.note(
     place,
-    `${word} ${program} is left out: ${instead[name] ?? 'let systemd run it, or make it a <process> of a service'}`,
+    `${word} ${program} is skipped: ${instead[name] ?? 'run it with systemd, or as a <process> in a service'}`,
   );
 }
 
-/** End of a message: the wrong value, if there is one. */
+/** A message suffix that quotes the invalid value, if there is one. */
 function not(values: readonly string[]): string {
   return values.length === 0 ? '' : `, not "${values.join(' ')}"`;
 }
 
-/** Name of a link, which is that of its interface; an alias such as eth0:1 has a character that names can't have. */
+/** Links are named after their interface. An alias such as eth0:1 contains a character that is invalid in names. */
 function linkName(device: string): string {
   return device.replaceAll(/[^\w.@+-]/g, '-');
 }

@@ -1,4 +1,4 @@
-/** Converts a Heartbeat set-up (ha.cf, haresources) to cluster.xml, for `picket config import`. Pure. */
+/** Converts a Heartbeat setup (ha.cf, haresources) to cluster.xml, for `picket config import`. */
 
 import { formatDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -16,7 +16,7 @@ export interface HeartbeatSetup {
 }
 
 export interface ImportOptions extends FencingOptions {
-  /** Name of the cluster, when ha.cf has none. */
+  /** The cluster name. Takes precedence over the name in ha.cf. */
   readonly name: string | undefined;
   readonly addresses: readonly GivenAddress[];
   /** Init scripts become systemd units instead of scripts in /etc/init.d. */
@@ -26,11 +26,11 @@ export interface ImportOptions extends FencingOptions {
 export interface ImportResult {
   /** The text of cluster.xml; undefined exactly when there are `problems`. */
   readonly xml: string | undefined;
-  /** Passwords of fence devices; none of them stands in `xml`. */
+  /** Fence device passwords. None of them appears in `xml`. */
   readonly secrets: readonly SecretFile[];
-  /** `xml` holds a secret that has no other place. */
+  /** Whether `xml` contains a secret that cannot be stored elsewhere. */
   readonly secretInside: boolean;
-  /** Assumptions, directives that were left out, and differences between Heartbeat and Picket. */
+  /** Assumptions, skipped directives, and differences between Heartbeat and Picket. */
   readonly notes: readonly Finding[];
   readonly problems: readonly Finding[];
 }
@@ -39,7 +39,7 @@ const DEFAULT_NAME = 'ha-cluster';
 
 const SECOND = 1000;
 
-/** The file that a `stonith TYPE FILE` line names: its content is the device's parameters. */
+/** Returns the file from a `stonith TYPE FILE` line, which contains the device's parameters. */
 export function namedStonithFile(haCf: SourceText): string | undefined {
   return readDirectives(haCf).find(({ word }) => word === 'stonith')?.words[1];
 }
@@ -51,7 +51,7 @@ function writable(source: SourceText): SourceText {
   };
 }
 
-/** Converts a set-up. Never throws; reports all problems at once. No finding holds a password. */
+/** Never throws, and reports all problems in one pass. Findings never contain a password. */
 export function importHeartbeat(setup: HeartbeatSetup, options: ImportOptions): ImportResult {
   const haCf = writable(setup.haCf);
   const haresources = setup.haresources && writable(setup.haresources);
@@ -74,7 +74,7 @@ export function importHeartbeat(setup: HeartbeatSetup, options: ImportOptions): 
     ],
   };
   if (settings.nodes.length > 2) {
-    const message = `Heartbeat knew no quorum; with ${settings.nodes.length} nodes Picket starts services only where more than half of them are together`;
+    const message = `Heartbeat did not use quorum; with ${settings.nodes.length} nodes, Picket starts services only in a partition that has more than half of them`;
     findings.note({ file: haCf.file, line: undefined }, message);
   }
   const { notes, problems } = findings;
@@ -91,21 +91,22 @@ function heartbeat(
   { file, port, pings, nodes: all }: HaCf,
   times: Readonly<Record<string, string>>,
   { links }: AddressTable,
-  folder: string,
+  directory: string,
   note: (place: { file: string; line: number | undefined }, message: string) => void,
 ): XmlText {
-  // Among more than two nodes votes or a witness decide, and a ping target would have no say.
+  // With more than two nodes, votes or a witness decide, so a ping target would have no effect.
   const targets = all.length === 2 ? pings : [];
   const place = { file, line: pings[0]?.place.line };
   if (targets.length > 0)
     note(
       place,
-      'ping: of two nodes that lose each other, one that reaches no ping target does not fence the other',
+      'ping: if the two nodes lose contact, a node that cannot reach any ping target does not fence its peer',
     );
-  else if (pings.length > 0) note(place, 'ping is left out: among more than two nodes votes decide');
+  else if (pings.length > 0)
+    note(place, 'ping is skipped: clusters with more than two nodes use quorum instead');
   return {
     name: 'heartbeat',
-    attributes: { ...times, udpport: String(port ?? 694), auth: `${folder}/authkey` },
+    attributes: { ...times, udpport: String(port ?? 694), auth: `${directory}/authkey` },
     children: [
       ...links.map((name) => ({ name: 'link', attributes: { name } })),
       ...targets.map(({ value }) => ({ name: 'ping', attributes: { address: value } })),
@@ -132,15 +133,15 @@ function nodes(
 }
 
 /**
- * Converts times to attributes of `<heartbeat>`. Missing ones get Heartbeat's defaults: the cluster runs with them.
- * Always returns all four times, in an order that `picket check` accepts; what had to be changed for that is noted.
+ * Converts timings to `<heartbeat>` attributes. Missing ones get Heartbeat's defaults, which the cluster already uses.
+ * Always returns all four values, in an order that `picket check` accepts, and notes any adjustments.
  */
 function convertTimes({ file, times }: HaCf, findings: Findings): Readonly<Record<string, string>> {
   const whole = { file, line: undefined };
   const keepalive = times.keepalive?.value ?? SECOND;
   const deadtime = times.deadtime?.value ?? 30 * SECOND;
   if (deadtime <= 2 * keepalive) {
-    const message = `deadtime ${formatDuration(deadtime)} must be more than two keepalives of ${formatDuration(keepalive)}, for Heartbeat too`;
+    const message = `deadtime ${formatDuration(deadtime)} must be more than twice keepalive (${formatDuration(keepalive)}), as Heartbeat also requires`;
     findings.problem(times.deadtime?.place ?? times.keepalive?.place ?? whole, message);
   }
   const result = {
@@ -153,24 +154,24 @@ function convertTimes({ file, times }: HaCf, findings: Findings): Readonly<Recor
     const better = Math.round((keepalive + deadtime) / 2);
     findings.note(
       times.warntime?.place ?? whole,
-      `warntime ${formatDuration(result.warntime)} became ${formatDuration(better)}: it must lie between keepalive and deadtime`,
+      `warntime ${formatDuration(result.warntime)} was changed to ${formatDuration(better)}: it must be between keepalive and deadtime`,
     );
     result.warntime = better;
   }
   if (result.initdead < deadtime) {
-    const message = `initdead ${formatDuration(result.initdead)} became ${formatDuration(deadtime)}: it must not be shorter than deadtime`;
+    const message = `initdead ${formatDuration(result.initdead)} was changed to ${formatDuration(deadtime)}: it must not be shorter than deadtime`;
     findings.note(times.initdead?.place ?? whole, message);
     result.initdead = deadtime;
   }
   const absent = TIMES.filter((name) => times[name] === undefined);
   if (absent.length > 0) {
     const list = absent.map((name) => `${name} ${formatDuration(result[name])}`).join(', ');
-    findings.note(whole, `not set there, so Heartbeat's defaults were written: ${list}`);
+    findings.note(whole, `using Heartbeat's defaults for timings that are not set: ${list}`);
   }
   return Object.fromEntries(TIMES.map((name) => [name, formatDuration(result[name])]));
 }
 
-/** Heartbeat's default of initdead: deadtime when that is long, else twice as long, and at least 12 s. */
+/** Heartbeat's default initdead: deadtime if that exceeds 10 s, otherwise twice deadtime but at least 12 s. */
 function defaultInitdead(deadtime: Millis): Millis {
   if (deadtime > 10 * SECOND) return deadtime;
   return deadtime < 6 * SECOND ? 12 * SECOND : 2 * deadtime;

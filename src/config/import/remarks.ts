@@ -1,24 +1,24 @@
-/** Finds remarks without `#`, as in `node alpha <== the first`: Heartbeat took their words for values. */
+/** Detects comments that lack a `#`, as in `node alpha <== the first`. Heartbeat parsed their words as values. */
 import { PATTERNS } from '#src/config/attribute-values.ts';
 import { type Findings, REMARK_HINT } from './findings.ts';
 import { type Directive, valuesOf } from './ha-cf-lines.ts';
 
-/** Beginning of a remark: `<==`, `//`, `--`, `(first)`, `;`. Not a star (all hosts), nor a comma (between values). */
+/** The start of a comment: `<==`, `//`, `--`, `(first)`, `;`. Excludes `*` (all hosts) and `,` (a separator). */
 const MARK = /^(?:[^\p{L}\p{N}*,]+$|[;(<{!]|\/[/*]|--|[-=]>)/u;
 
 export function isMark(word: string): boolean {
   return MARK.test(word);
 }
 
-/** Directives that take any number of names, so that a word behind the last one would be another. */
+/** Directives that take any number of names, so that a trailing word would be parsed as another name. */
 const NAMES: Readonly<Record<string, string>> = {
-  node: 'a node (letters, digits and . _ - + @)',
-  bcast: 'an interface',
+  node: 'node name (use letters, digits and . _ - + @)',
+  bcast: 'interface name',
 };
-/** Directives with commands, passwords and the like, in which such a mark may have a meaning. */
+/** Directives that contain commands or passwords, in which such characters may be significant. */
 const FREE = new Set(['stonith', 'stonith_host', 'respawn', 'failfast']);
 
-/** Cuts a directive before the first word that can't belong to it; undefined when none of its names is left. */
+/** Truncates a directive at the first word that cannot belong to it. Returns undefined if no names remain. */
 export function withoutRemark(directive: Directive, findings: Findings): Directive | undefined {
   const { word, words, place } = directive;
   if (FREE.has(word)) return directive;
@@ -29,8 +29,11 @@ export function withoutRemark(directive: Directive, findings: Findings): Directi
   const kept = words.slice(0, at);
   const what = Object.hasOwn(NAMES, word) ? NAMES[word] : undefined;
   if (what === undefined)
-    findings.note(place, `the words from "${words[at]}" on are taken for a remark; # begins one`);
-  else findings.problem(place, `"${words[at]}" is no name of ${what}; ${REMARK_HINT}`);
+    findings.note(
+      place,
+      `the text starting at "${words[at]}" is treated as a comment; start comments with #`,
+    );
+  else findings.problem(place, `"${words[at]}" is not a valid ${what}; ${REMARK_HINT}`);
   return what !== undefined && kept.length === 0
     ? undefined
     : { ...directive, words: kept, values: valuesOf(kept) };

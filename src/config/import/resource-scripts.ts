@@ -1,7 +1,6 @@
 /**
- * Converts words of haresources to resources: the scripts of /etc/ha.d/resource.d with their arguments, IP addresses,
- * and the init scripts of the host. The arguments of Heartbeat's own scripts are those that the scripts print as their
- * usage.
+ * Converts haresources entries to resources: scripts in /etc/ha.d/resource.d with their arguments, IP addresses, and
+ * init scripts. The arguments of Heartbeat's own scripts follow the usage messages of those scripts.
  */
 import { canonicalIp, ipv4Bits } from '#src/config/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
@@ -9,7 +8,7 @@ import { didYouMean } from '#src/config/suggest.ts';
 /** A resource before it gets its final name. */
 export interface ScriptResource {
   readonly type: 'drbd' | 'lvm' | 'fs' | 'clusterfs' | 'netfs' | 'ip' | 'script' | 'systemd' | 'ocf';
-  /** Wanted name; it gets a number when it is taken. */
+  /** The preferred name. A number is appended if it is already in use. */
   readonly name: string;
   readonly attributes: Readonly<Record<string, string>>;
 }
@@ -17,10 +16,10 @@ export interface ScriptResource {
 export type ScriptResult =
   | { readonly resource: ScriptResource; readonly note?: string }
   | { readonly problem: string }
-  /** The word is left out, for the reason in `note`. */
+  /** The entry is skipped, for the reason in `note`. */
   | { readonly note: string };
 
-/** Scripts that only hand their arguments to the OCF agent of the same name, with the agent's parameters in order. */
+/** Scripts that only pass their arguments to the OCF agent of the same name, with the agent's parameters in order. */
 const OCF: Readonly<Record<string, { readonly parameters: readonly string[]; readonly required: number }>> = {
   Delay: { parameters: ['startdelay', 'stopdelay'], required: 0 },
   ICP: { parameters: ['driveid', 'device'], required: 2 },
@@ -37,7 +36,7 @@ const OCF: Readonly<Record<string, { readonly parameters: readonly string[]; rea
   portblock: { parameters: ['protocol', 'portno', 'action'], required: 3 },
 };
 
-/** A word that is a bare IP address, by Heartbeat's own test: it means IPaddr. */
+/** Heartbeat's own test for a bare IP address, which is shorthand for IPaddr. */
 const BARE_ADDRESS = /^\d[^.]*\.\d[^.]*\.\d[^.]*\.\d/;
 
 const READERS: Readonly<Record<string, (values: readonly string[]) => ScriptResult>> = {
@@ -51,30 +50,30 @@ const READERS: Readonly<Record<string, (values: readonly string[]) => ScriptResu
   IPv6addr: readIp,
   SendArp: ([value = '']) => {
     const [ip, nic] = value.split('/');
-    if (!ip || !nic) return { problem: 'SendArp takes: ip-address/interface' };
+    if (!ip || !nic) return { problem: 'SendArp expects ip-address/interface' };
     return resource('ocf', `SendArp-${ip}`, { agent: 'SendArp', ip, nic });
   },
   Filesystem: readFilesystem,
   LVM: ([group]) =>
     group === undefined
-      ? { problem: 'LVM takes: volume-group' }
+      ? { problem: 'LVM expects a volume group' }
       : resource('lvm', group.replace(/^\/dev\//, ''), { vg_name: group.replace(/^\/dev\//, '') }),
   drbddisk: ([name]) =>
     name === undefined
       ? {
           problem:
-            'drbddisk without a name means all of them; name the one that this service needs: drbddisk::NAME',
+            'drbddisk without a name selects all DRBD resources; specify the one that this service needs with drbddisk::NAME',
         }
       : resource('drbd', name, { resource: name }),
   drbdupper: () => ({
-    problem: 'drbdupper (a stacked DRBD resource) has no counterpart; write the resource by hand',
+    problem: 'drbdupper (a stacked DRBD resource) has no equivalent; add the resource manually',
   }),
   WAS: ([value]) => {
     const key = value !== undefined && /^\d+$/.test(value) ? 'port' : 'config';
     return resource('ocf', 'WAS', { agent: 'WAS', ...(value === undefined ? {} : { [key]: value }) });
   },
   OCF: ([agent = '...', instance = '...']) => ({
-    problem: `OCF takes its parameters from /etc/ha.d/conf/OCF/${agent}/${instance}; write <ocf agent="${agent}" .../> with them by hand`,
+    problem: `OCF reads its parameters from /etc/ha.d/conf/OCF/${agent}/${instance}; manually add <ocf agent="${agent}" .../> with these parameters`,
   }),
   ldirectord: ([file]) =>
     resource('ocf', 'ldirectord', {
@@ -82,48 +81,48 @@ const READERS: Readonly<Record<string, (values: readonly string[]) => ScriptResu
       ...(file === undefined ? {} : { configfile: file.startsWith('/') ? file : `/etc/ha.d/${file}` }),
     }),
   LVSSyncDaemonSwap: () => ({
-    note: 'LVSSyncDaemonSwap is left out: no agent does its work. To keep connections at a failover, let every node run both sync daemons from its boot on (ipvsadm --start-daemon master, and backup)',
+    note: 'LVSSyncDaemonSwap is skipped: there is no equivalent agent. To preserve connections during a failover, start both sync daemons at boot on every node (ipvsadm --start-daemon master, and backup)',
   }),
-  // Of Xen, not of Heartbeat: its manuals had it here.
+  // This script belongs to Xen, not Heartbeat, but Xen's manuals used it in haresources.
   xendomains: () => ({
     problem:
-      'xendomains starts every guest that is linked in /etc/xen/auto. Take the word out of haresources; in the cluster.xml that is written then, put <vm name="..."/> for each guest behind what it stands on',
+      'xendomains starts every guest that is linked in /etc/xen/auto. Remove it from haresources. In the generated cluster.xml, add <vm name="..."/> for each guest after the resources that it depends on',
   }),
-  'hto-mapfuncs': () => ({ problem: 'hto-mapfuncs is no resource' }),
+  'hto-mapfuncs': () => ({ problem: 'hto-mapfuncs is not a resource' }),
 };
 
-/** Heartbeat's own scripts, by their names in small letters. */
+/** Heartbeat's own scripts, by lowercase name. */
 const OWN: ReadonlyMap<string, string> = new Map(
   [...Object.keys(READERS), ...Object.keys(OCF)].map((name) => [name.toLowerCase(), name]),
 );
 
-/** Converts a word of haresources. `systemd`: scripts other than Heartbeat's become systemd units, not init scripts. */
+/** Converts a haresources entry. With `systemd`, scripts other than Heartbeat's become systemd units. */
 export function convertScript(word: string, systemd: boolean): ScriptResult {
   const [written = '', ...values] = BARE_ADDRESS.test(word) ? ['IPaddr', word] : word.split('::');
   const script = ownScript(written, values);
-  // Only without further arguments the comma is a mistake: the last of several is a text or a list.
+  // With several arguments a trailing comma may be valid, because the last argument can be text or a list.
   if (word.endsWith(',') && values.length <= 1) {
     const [first = ''] = word.split(/,|::/);
-    return { problem: `behind ${first} stands a comma: only blanks are between the words of a line` };
+    return { problem: `${first} is followed by a comma; separate resources with spaces only` };
   }
   if (script !== undefined) {
     const result = readOwn(script, values);
     if (written === script || !('resource' in result)) return result;
-    return { ...result, note: `"${written}" is read as "${script}", Heartbeat's own script` };
+    return { ...result, note: `"${written}" is treated as Heartbeat's "${script}" script` };
   }
   if (!/^[\w.@+-]+$/.test(written)) {
     const [name = ''] = written.split(':');
     const own = OWN.get(name.toLowerCase());
     const message = `"${name || '::'}" is neither an address nor a script`;
     return {
-      problem: own === undefined ? message : `${message}: behind ${own} stand two colons, ${own}::...`,
+      problem: own === undefined ? message : `${message}; use two colons after ${own}, as in ${own}::...`,
     };
   }
   if (values.length > 0) {
     const near = didYouMean(written, OWN.values());
-    const hint = near === undefined ? '' : `${near} Else `;
+    const hint = near === undefined ? '' : `${near} Otherwise `;
     return {
-      problem: `the script ${written} takes arguments, which an init script can't have: ${hint}write a script of its own that calls it with them, and name that here`,
+      problem: `the script ${written} has arguments, which init scripts do not support: ${hint}write a wrapper script that passes them, and use the wrapper here`,
     };
   }
   if (systemd) return resource('systemd', written, { unit: `${written}.service` });
@@ -136,8 +135,8 @@ export function isScript(word: string): boolean {
 }
 
 /**
- * Heartbeat's own script of that name. In another letter case it is one if it has arguments, which an init script can't
- * have, or capitals, which none has: `xinetd` is not `Xinetd`.
+ * Finds Heartbeat's own script with that name. A name in different case matches only if it has arguments or uppercase
+ * letters, because init scripts have neither. For example, `xinetd` is not `Xinetd`.
  */
 function ownScript(written: string, values: readonly string[]): string | undefined {
   const name = OWN.get(written.toLowerCase());
@@ -160,7 +159,7 @@ function readOcf(
 ): ScriptResult {
   if (values.length < required || values.length > parameters.length) {
     const usage = parameters.map((name, index) => (index < required ? name : `[${name}]`)).join('::');
-    return { problem: `${script} takes: ${usage}` };
+    return { problem: `${script} expects ${usage}` };
   }
   const named = values.flatMap((value, index) =>
     value === '' ? [] : [[parameters[index] ?? '', value] as const],
@@ -170,14 +169,14 @@ function readOcf(
 
 /** `ADDRESS[/BITS[/INTERFACE[:LABEL]][/BROADCAST]]`, for IPv4 and IPv6. */
 function readIp(values: readonly string[]): ScriptResult {
-  // An IPv6 address may hold the separator.
+  // An IPv6 address may contain the separator.
   const value = values.join('::');
   const [text = '', mask, third, fourth] = value.split('/');
-  if (text === '') return { problem: 'IPaddr takes: address[/netmask[/interface[:label]][/broadcast]]' };
+  if (text === '') return { problem: 'IPaddr expects address[/netmask[/interface[:label]][/broadcast]]' };
   const ip = canonicalIp(text);
-  if (ip === undefined) return { problem: `"${text}" is no IP address; names are not looked up` };
+  if (ip === undefined) return { problem: `"${text}" is not an IP address; host names are not resolved` };
   const bits = mask === undefined || mask === '' ? undefined : prefixLength(mask, ip.includes(':'));
-  if (bits === null) return { problem: `"${mask}" is no netmask for ${ip}` };
+  if (bits === null) return { problem: `"${mask}" is not a valid netmask for ${ip}` };
   const name = ip.replaceAll(':', '-').replace(/^-+/, '');
   const isNic = third !== undefined && third !== '' && !/^\d/.test(third);
   const broadcast = (isNic ? fourth : third) || undefined;
@@ -197,7 +196,7 @@ function readIp(values: readonly string[]): ScriptResult {
   });
 }
 
-/** `24` or `255.255.255.0` as `24`; null for what is neither. */
+/** Converts `24` or `255.255.255.0` to `24`. Returns null for an invalid mask. */
 function prefixLength(mask: string, isIpv6: boolean): string | null {
   if (/^\d{1,3}$/.test(mask)) return Number(mask) <= (isIpv6 ? 128 : 32) ? mask : null;
   if (isIpv6 || canonicalIp(mask) === undefined) return null;
@@ -205,9 +204,9 @@ function prefixLength(mask: string, isIpv6: boolean): string | null {
   return /^1*0*$/.test(bits) ? String(bits.lastIndexOf('1') + 1) : null;
 }
 
-/** Converts Filesystem, which always killed what still used the file system at a stop: hence force_unmount. */
+/** Sets force_unmount, because Filesystem always killed the processes using the file system when it stopped. */
 function readFilesystem([device, mountpoint, fstype, options]: readonly string[]): ScriptResult {
-  if (!device || !mountpoint) return { problem: 'Filesystem takes: device::directory[::fstype[::options]]' };
+  if (!device || !mountpoint) return { problem: 'Filesystem expects device::directory[::fstype[::options]]' };
   const name = mountpoint.replace(/^\//, '').replaceAll(/[^\w.-]+/g, '-') || 'root';
   const rest = { ...(options ? { options } : {}), force_unmount: '1' };
   const kind = fstype ? { fstype } : {};

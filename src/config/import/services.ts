@@ -1,4 +1,4 @@
-/** Converts haresources to `<rm>`: each line becomes a service, with the node it names as its first choice. */
+/** Converts haresources to `<rm>`. Each line becomes a service that prefers the node listed on that line. */
 
 import { placeOf } from '#src/config/levels.ts';
 import { suggestion } from '#src/config/suggest.ts';
@@ -15,7 +15,7 @@ interface Line {
   readonly place: Place;
 }
 
-/** Resources that do not tell what a service is for. */
+/** Resources that do not indicate the purpose of a service. */
 const MINOR = /^(MailTo|AudibleAlarm|WinPopup|Delay|SendArp|portblock|IPsrcaddr)/;
 
 export function convertServices(
@@ -41,11 +41,11 @@ export function convertServices(
   const place = haCf.autoFailback?.place ?? { file: haCf.file, line: undefined };
   if (lines.length > 0) {
     if (haCf.autoFailback === undefined)
-      findings.note(place, 'auto_failback is not set; Heartbeat\'s default is legacy, which became "on"');
+      findings.note(place, 'auto_failback is not set; Heartbeat\'s default, legacy, was converted to "on"');
     if (failback === 'on')
       findings.note(
         place,
-        'services go back when their node has been a member for 60 s (failback_delay); Heartbeat did not wait',
+        'services fail back after their node has been a member for 60 s (failback_delay); Heartbeat did not wait',
       );
     noteMonitoring(lines, findings, source?.file ?? '');
   }
@@ -67,7 +67,7 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
   return readGroups(source).flatMap(({ words: [first = '', ...rest], place }) => {
     const node = nodes.find((name) => name.toLowerCase() === first.toLowerCase());
     if (node === undefined) {
-      const message = `"${first}" is no node of ${haCf.file}`;
+      const message = `"${first}" is not a node in ${haCf.file}`;
       if (isMark(first)) {
         findings.problem(place, `${message}; ${REMARK_HINT}`);
         return [];
@@ -76,7 +76,7 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
         const [script = ''] = first.split('::');
         findings.problem(
           place,
-          `"${script}" is no node of ${haCf.file}: if it belongs to the line before, end that with a backslash`,
+          `"${script}" is not a node in ${haCf.file}; if it continues the previous line, end that line with a backslash`,
         );
         return [];
       }
@@ -92,12 +92,12 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
       else if (result.note !== undefined) findings.note(place, result.note);
       return 'resource' in result ? [result.resource] : [];
     });
-    if (rest.length === 0) findings.problem(place, `the line of ${first} names no resource`);
+    if (rest.length === 0) findings.problem(place, `the line for ${first} has no resources`);
     return node === undefined || resources.length === 0 ? [] : [{ node, resources, place }];
   });
 }
 
-/** Scripts that several lines name, which are defined once, by the key of {@link keyOf}. */
+/** Scripts that appear on several lines and are therefore defined once, keyed by {@link keyOf}. */
 function sharedScripts(lines: readonly Line[], findings: Findings): ReadonlyMap<string, XmlText> {
   const shared = new Map<string, XmlText>();
   const first = new Map<string, Place>();
@@ -109,7 +109,7 @@ function sharedScripts(lines: readonly Line[], findings: Findings): ReadonlyMap<
       if (before === undefined) first.set(key, place);
       else if (before !== place) {
         shared.set(key, { name: 'script', attributes: { name: resource.name, ...resource.attributes } });
-        const message = `the script ${resource.name} belongs to the services of line ${before.line} and ${place.line}: when one stops where both run, it stops for the other, too`;
+        const message = `the script ${resource.name} is shared by the services on lines ${before.line} and ${place.line}; if both run on one node, stopping either service stops the script for both`;
         findings.note(place, message);
       }
     }
@@ -127,8 +127,11 @@ function reportDoubles(lines: readonly Line[], findings: Findings): void {
       const before = seen.get(key);
       seen.set(key, before ?? place);
       if (before === undefined || type === 'ocf' || (type === 'script' && before !== place)) continue;
-      const where = before === place ? 'twice in this line' : `in line ${before.line} already`;
-      findings.problem(place, `${type} ${name} is used ${where}; in Picket it belongs to one service, once`);
+      const where = before === place ? 'used twice on this line' : `already used on line ${before.line}`;
+      findings.problem(
+        place,
+        `${type} ${name} is ${where}; in Picket it can be used only once, in one service`,
+      );
     }
   }
 }
@@ -140,7 +143,7 @@ function keyOf({ type, attributes }: ScriptResource): string {
 function toLeaf(
   resource: ScriptResource,
   shared: ReadonlyMap<string, XmlText>,
-  names: (type: string, wish: string) => string,
+  names: (type: string, preferred: string) => string,
 ): Leaf {
   const { type, attributes } = resource;
   if (shared.has(keyOf(resource))) return { type, name: type, attributes: { ref: resource.name } };
@@ -150,7 +153,7 @@ function toLeaf(
   return { type, name: type, attributes: { name, agent, ...rest } };
 }
 
-/** Name of a service by what the line is for: its last program, else what it mounts, else its first address. */
+/** Names a service after its last program, otherwise its storage, otherwise its first address. */
 function serviceName({ resources }: Line): string {
   const useful = resources.filter(({ name }) => !MINOR.test(name));
   const last = useful.findLast(({ type }) => type === 'script' || type === 'systemd');
@@ -164,7 +167,7 @@ function domainName(node: string): string {
   return `prefer_${node}`;
 }
 
-/** Failover domain of a line: its node first, the others as in ha.cf. Not restricted: any node may run the service. */
+/** An unrestricted failover domain that prefers `node`, followed by the other nodes in ha.cf order. */
 function domain(node: string, { nodes }: HaCf): XmlText {
   const others = nodes.map(({ value }) => value).filter((name) => name !== node);
   const members = [node, ...others].map((name, index) => {
@@ -178,34 +181,34 @@ function noteMonitoring(lines: readonly Line[], findings: Findings, file: string
   const place = { file, line: undefined };
   findings.note(
     place,
-    'Heartbeat never looked at what it had started; Picket does, and starts it again when it has failed (recovery="restart")',
+    'Heartbeat did not monitor resources; Picket monitors them and restarts them if they fail (recovery="restart")',
   );
   const all = lines.flatMap(({ resources }) => resources);
   if (all.some(({ type }) => type === 'lvm'))
     findings.note(
       place,
-      'Heartbeat let any host activate a volume group; the type lvm guards it with a tag, which needs volume_list in lvm.conf (docs/agents.md)',
+      'Heartbeat allowed any host to activate a volume group; the lvm resource protects it with a tag, which requires volume_list in lvm.conf (docs/agents.md)',
     );
   const scripts = [...new Set(all.filter(({ type }) => type === 'script').map(({ name }) => name))];
   if (scripts.length === 0) return;
   findings.note(
     place,
-    `scripts are taken to be in /etc/init.d (Heartbeat looked in /etc/ha.d/resource.d first), and must answer status with exit code 0 when running and 3 when not; try it: ${scripts.join(', ')}. Where the host has systemd units instead, import with --systemd`,
+    `scripts are assumed to be in /etc/init.d (Heartbeat searched /etc/ha.d/resource.d first). Their status action must exit with 0 when running and 3 when stopped; verify this for ${scripts.join(', ')}. If the host uses systemd units instead, import with --systemd`,
   );
 }
 
-/** Gives each element of a type a name of its own. */
-function createNames(): (type: string, wish: string) => string {
+/** Assigns names that are unique within each type. */
+function createNames(): (type: string, preferred: string) => string {
   const taken = new Set<string>();
-  return (type, wish) => {
-    let name = wish;
-    for (let count = 2; taken.has(`${type} ${name}`); count += 1) name = `${wish}-${count}`;
+  return (type, preferred) => {
+    let name = preferred;
+    for (let count = 2; taken.has(`${type} ${name}`); count += 1) name = `${preferred}-${count}`;
     taken.add(`${type} ${name}`);
     return name;
   };
 }
 
-/** An element below `<service>`, still without children. */
+/** An element in `<service>`, before its children are added. */
 export interface Leaf extends XmlText {
   readonly type: string;
 }
@@ -215,9 +218,9 @@ interface Branch extends Leaf {
 }
 
 /**
- * Puts the resources of one service into a tree that starts them in the order of the line, and stops them in reverse. The
- * elements to write into `<service>`. Two resources are siblings where their types keep them in order; else the later one
- * is a child of the earlier one, which starts before it whatever the types are.
+ * Arranges the resources of one service in a tree that starts them in line order and stops them in reverse. Two
+ * resources become siblings if their types already produce that order. Otherwise the later one becomes a child of the
+ * earlier one, because a parent starts first regardless of type. Returns the children of `<service>`.
  */
 function arrange(leaves: readonly Leaf[]): readonly XmlText[] {
   const top: Branch[] = [];

@@ -1,45 +1,45 @@
 /**
- * STONITH plugins with the fence agents that do their work, and how the parameters map. The order of a plugin's
- * parameters is that of `stonith -t PLUGIN -n` (cluster-glue).
+ * Maps STONITH plugins and their parameters to the equivalent fence agents. The parameter order is that of
+ * `stonith -t PLUGIN -n` (cluster-glue).
  */
 
 export interface ConvertedDevice {
   readonly agent: string;
   readonly attributes: Readonly<Record<string, string>>;
-  /** Password, which goes to a file of its own that the agent is told to read. */
+  /** The password. It is written to a separate file that the agent reads. */
   readonly password?: string;
-  /** SNMP community, a secret that the agent takes only as this attribute. */
+  /** The SNMP community, a secret that the agent accepts only as an attribute. */
   readonly community?: string;
 }
 
 export interface Plugin {
   readonly kind: 'converted';
-  /** First word of the names of the plugin's devices. */
+  /** The prefix for the names of the plugin's devices. */
   readonly short: string;
   readonly parameters: readonly string[];
-  /** How many of the parameters must be given. */
+  /** The number of required parameters. */
   readonly required: number;
   /**
-   * Nodes that a device switches. `first`: the hosts in its first parameter, each with a device of its own. `all`:
-   * every node that is connected to it, told apart by the outlet.
+   * The nodes that a device controls. `first`: the hosts in its first parameter, each with its own device. `all`: every
+   * connected node, identified by its outlet.
    */
   readonly switches: 'first' | 'all';
-  /** How outlets are named: by any name that the device knows, or by number only. */
+  /** Whether outlets are identified by name or only by number. */
   readonly outlets?: 'names' | 'numbers';
-  /** Converts the parameters; undefined for values that have no counterpart. */
+  /** Converts the parameters. Returns undefined if a value has no equivalent. */
   convert(values: Readonly<Record<string, string | undefined>>): ConvertedDevice | undefined;
 }
 
 export type KnownPlugin =
   | Plugin
-  /** The plugin asks a person, as `picket confirm-down` does. */
+  /** The plugin relies on an operator, like `picket confirm-down`. */
   | { readonly kind: 'operator' }
-  /** The plugin may report a node as off that is not. */
+  /** The plugin may report that a node is off while it is still running. */
   | { readonly kind: 'unsafe'; readonly why: string }
-  /** The fence device has to be written by hand. */
+  /** The fence device must be added manually. */
   | { readonly kind: 'by-hand'; readonly write: string };
 
-/** IPMI 1.5, which the plugins speak unless they are told otherwise. */
+/** IPMI 1.5, the default protocol of these plugins. */
 const OLD_IPMI = { lanplus: '0' } as const;
 const IPMI_LEVELS: Readonly<Record<string, string>> = { operator: 'operator', admin: 'administrator' };
 
@@ -157,33 +157,33 @@ const PLUGINS: Readonly<Record<string, KnownPlugin>> = {
     }),
   },
   meatware: { kind: 'operator' },
-  null: { kind: 'unsafe', why: 'it does nothing and says that it worked' },
-  ssh: { kind: 'unsafe', why: 'it asks the lost node to switch itself off, which a hung node does not do' },
+  null: { kind: 'unsafe', why: 'it does nothing and reports success' },
+  ssh: { kind: 'unsafe', why: 'it relies on the lost node to power itself off, which a hung node cannot do' },
   'external/ssh': {
     kind: 'unsafe',
-    why: 'it asks the lost node to switch itself off, which a hung node does not do',
+    why: 'it relies on the lost node to power itself off, which a hung node cannot do',
   },
-  suicide: { kind: 'unsafe', why: 'nobody else can see whether it worked' },
+  suicide: { kind: 'unsafe', why: 'the other nodes cannot verify that it worked' },
   'external/kdumpcheck': {
     kind: 'unsafe',
-    why: 'a node that writes a dump is not off; write a second method for it with agent="fence_kdump"',
+    why: 'a node that is writing a dump is not off; add a second method with agent="fence_kdump"',
   },
-  'external/libvirt': byHand(
+  'external/libvirt': manual(
     'fence_virsh',
     'ipaddr="HYPERVISOR" login="root" identity_file="..." port="DOMAIN"',
   ),
-  'external/drac5': byHand('fence_drac5', 'ipaddr="..." login="..." secure="1" identity_file="..."'),
-  'external/dracmc-telnet': byHand('fence_drac5', 'ipaddr="..." login="..." module_name="SERVER"'),
-  drac3: byHand('fence_drac', 'ipaddr="..." login="..." passwd_script="..."'),
-  'external/vcenter': byHand('fence_vmware_soap', 'ipaddr="..." login="..." ssl="1" port="GUEST"'),
-  'external/vmware': byHand('fence_vmware_soap', 'ipaddr="..." login="..." ssl="1" port="GUEST"'),
-  ibmhmc: byHand('fence_lpar', 'ipaddr="..." login="..." managed="SYSTEM" port="PARTITION"'),
-  'external/hmchttp': byHand('fence_lpar', 'ipaddr="..." login="..." managed="SYSTEM" port="PARTITION"'),
-  bladehpi: byHand('fence_bladecenter', 'ipaddr="..." login="..." port="BLADE"'),
-  wti_mpc: byHand('fence_wti', 'ipaddr="..." passwd_script="..." port="OUTLET"'),
-  rcd_serial: byHand('fence_rcd_serial', 'serial_port="/dev/ttyS0"'),
-  'external/xen0': byHand('fence_virsh', 'ipaddr="DOM0" login="root" identity_file="..." port="DOMAIN"'),
-  'external/xen0-ha': byHand('fence_virsh', 'ipaddr="DOM0" login="root" identity_file="..." port="DOMAIN"'),
+  'external/drac5': manual('fence_drac5', 'ipaddr="..." login="..." secure="1" identity_file="..."'),
+  'external/dracmc-telnet': manual('fence_drac5', 'ipaddr="..." login="..." module_name="SERVER"'),
+  drac3: manual('fence_drac', 'ipaddr="..." login="..." passwd_script="..."'),
+  'external/vcenter': manual('fence_vmware_soap', 'ipaddr="..." login="..." ssl="1" port="GUEST"'),
+  'external/vmware': manual('fence_vmware_soap', 'ipaddr="..." login="..." ssl="1" port="GUEST"'),
+  ibmhmc: manual('fence_lpar', 'ipaddr="..." login="..." managed="SYSTEM" port="PARTITION"'),
+  'external/hmchttp': manual('fence_lpar', 'ipaddr="..." login="..." managed="SYSTEM" port="PARTITION"'),
+  bladehpi: manual('fence_bladecenter', 'ipaddr="..." login="..." port="BLADE"'),
+  wti_mpc: manual('fence_wti', 'ipaddr="..." passwd_script="..." port="OUTLET"'),
+  rcd_serial: manual('fence_rcd_serial', 'serial_port="/dev/ttyS0"'),
+  'external/xen0': manual('fence_virsh', 'ipaddr="DOM0" login="root" identity_file="..." port="DOMAIN"'),
+  'external/xen0-ha': manual('fence_virsh', 'ipaddr="DOM0" login="root" identity_file="..." port="DOMAIN"'),
 };
 
 /** Plugins for which there is no fence agent. */
@@ -192,11 +192,15 @@ const WITHOUT_AGENT = [
   ...['external/nut', 'external/hetzner', 'external/ippower9258'],
 ];
 
-/** The plugin of that name; undefined when it is unknown. */
+/** Returns undefined for an unknown plugin. */
 export function findPlugin(name: string): KnownPlugin | undefined {
   if (Object.hasOwn(PLUGINS, name)) return PLUGINS[name];
   if (!WITHOUT_AGENT.includes(name)) return undefined;
-  return { kind: 'by-hand', write: 'no fence agent is known for it; the list: ls /usr/sbin/fence_*' };
+  return {
+    kind: 'by-hand',
+    write:
+      'a <fencedevice> of your choice (no equivalent agent is known; list the agents with ls /usr/sbin/fence_*)',
+  };
 }
 
 export const PLUGIN_NAMES: readonly string[] = [...Object.keys(PLUGINS), ...WITHOUT_AGENT];
@@ -211,6 +215,6 @@ function login(
   return { agent, attributes: { ipaddr, login: user, ...more }, password };
 }
 
-function byHand(agent: string, attributes: string): KnownPlugin {
+function manual(agent: string, attributes: string): KnownPlugin {
   return { kind: 'by-hand', write: `<fencedevice name="..." agent="${agent}" ${attributes}/>` };
 }

@@ -1,18 +1,18 @@
-/** Writes XML that a person goes on editing: an element a line, indented by its depth. */
+/** Writes XML for manual editing: one element per line, indented by depth. */
 
 export interface XmlText {
   readonly name: string;
-  /** Attributes; undefined ones are left out. */
+  /** Attributes with an undefined value are omitted. */
   readonly attributes?: Readonly<Record<string, string | undefined>>;
   readonly children?: readonly XmlText[];
 }
 
-/** The whole document, with a line end. Names must be valid; values may hold anything that XML 1.0 can. */
+/** Returns the whole document, ending in a newline. Names must be valid. Values may contain any XML 1.0 character. */
 export function writeXml(element: XmlText): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n${write(element, '')}`;
 }
 
-/** The lines of one element, for a text that has others already. */
+/** Returns the lines of one element, for insertion into an existing document. */
 export function elementLines(element: XmlText): readonly string[] {
   return write(element, '').trimEnd().split('\n');
 }
@@ -26,7 +26,7 @@ function write({ name, attributes = {}, children = [] }: XmlText, indent: string
   return `${opening}>\n${children.map((child) => write(child, `${indent}  `)).join('')}${indent}</${name}>\n`;
 }
 
-/** Escapes blanks other than the space, too: they would be read back as spaces (XML 1.0, section 3.3.3). */
+/** Also escapes tabs and line breaks, which would otherwise be read back as spaces (XML 1.0, section 3.3.3). */
 function escapeAttribute(value: string): string {
   return value.replace(/[&<>"\t\n\r]/g, (character) => ENTITIES[character] ?? character);
 }

@@ -1,6 +1,6 @@
 /**
- * Wraps the agents of resources so that their messages are fit for everybody, without secrets and control characters.
- * These messages go into status, ledger, events and log, so they are cleaned here, where they come in.
+ * Wraps resource agents to remove secrets and control characters from their messages. These messages end up in status,
+ * the ledger, events and logs, so they are sanitized here, at the source.
  */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import type { Log, LogFields } from '#src/host/ports.ts';
@@ -10,7 +10,7 @@ import { secretAttributes } from './secrets.ts';
 
 type Clean = (text: string) => string;
 
-/** `all` knows the secrets of the whole configuration; those of the resource itself are hidden without it. */
+/** `all` redacts the secrets of the whole configuration. A resource's own secrets are always redacted. */
 export function discreetAgents(agents: AgentRegistry, all: Pick<Redactor, 'redact'>): AgentRegistry {
   const secret = secretAttributes(agents);
   const own = new WeakMap<object, Redactor>();
@@ -35,12 +35,15 @@ export function discreetAgents(agents: AgentRegistry, all: Pick<Redactor, 'redac
 function withCleanText(agent: Agent, cleaner: (operation: Operation) => Clean): Agent {
   const { objection, migration } = agent;
 
-  /** Cleans what a call returns, throws and logs. */
-  async function ask<T>(operation: Operation, call: (operation: Operation) => Promise<T>): Promise<T> {
+  /** Sanitizes everything that a call returns, throws or logs. */
+  async function sanitizedCall<T>(
+    operation: Operation,
+    call: (operation: Operation) => Promise<T>,
+  ): Promise<T> {
     const clean = cleaner(operation);
     try {
-      const answer = await call({ ...operation, log: cleanLog(operation.log, clean) });
-      return withCleanReason(answer, clean);
+      const result = await call({ ...operation, log: cleanLog(operation.log, clean) });
+      return withCleanReason(result, clean);
     } catch (error) {
       throw cleanError(error, clean);
     }
@@ -48,26 +51,27 @@ function withCleanText(agent: Agent, cleaner: (operation: Operation) => Clean): 
 
   return {
     ...agent,
-    start: (operation) => ask(operation, (quiet) => agent.start(quiet)),
-    stop: (operation) => ask(operation, (quiet) => agent.stop(quiet)),
-    monitor: (operation, depth) => ask(operation, (quiet) => agent.monitor(quiet, depth)),
-    ...(objection !== undefined && { objection: (operation) => ask(operation, objection) }),
+    start: (operation) => sanitizedCall(operation, (quiet) => agent.start(quiet)),
+    stop: (operation) => sanitizedCall(operation, (quiet) => agent.stop(quiet)),
+    monitor: (operation, depth) => sanitizedCall(operation, (quiet) => agent.monitor(quiet, depth)),
+    ...(objection !== undefined && { objection: (operation) => sanitizedCall(operation, objection) }),
     ...(migration !== undefined && {
       migration: {
         ...migration,
-        prepare: (operation) => ask(operation, (quiet) => migration.prepare(quiet)),
-        migrate: (operation, ...rest) => ask(operation, (quiet) => migration.migrate(quiet, ...rest)),
-        control: (operation, action) => ask(operation, (quiet) => migration.control(quiet, action)),
+        prepare: (operation) => sanitizedCall(operation, (quiet) => migration.prepare(quiet)),
+        migrate: (operation, ...rest) =>
+          sanitizedCall(operation, (quiet) => migration.migrate(quiet, ...rest)),
+        control: (operation, action) => sanitizedCall(operation, (quiet) => migration.control(quiet, action)),
       },
     }),
   };
 }
 
 /** Cleans the reason in the result of an operation, a check or an objection. */
-function withCleanReason<T>(answer: T, clean: Clean): T {
-  if (typeof answer === 'string') return clean(answer) as T;
-  const { reason } = (answer ?? {}) as { readonly reason?: string };
-  return reason === undefined || reason === '' ? answer : { ...answer, reason: clean(reason) };
+function withCleanReason<T>(result: T, clean: Clean): T {
+  if (typeof result === 'string') return clean(result) as T;
+  const { reason } = (result ?? {}) as { readonly reason?: string };
+  return reason === undefined || reason === '' ? result : { ...result, reason: clean(reason) };
 }
 
 function cleanError(error: unknown, clean: Clean): unknown {

@@ -1,7 +1,7 @@
 /**
- * Puts the secrets back into a text that was shown with `***` in their place, from the version that is in force: what
- * `picket config show` prints can be edited and pushed. A value goes to the element that had it, also where that was
- * moved or renamed; where that can't be told there is an error, since a wrong password disarms fencing. Pure.
+ * Restores secrets that were masked as `***` from the active version, so that the output of `picket config show` can be
+ * edited and pushed. Each value returns to its original element, even if that was moved or renamed. An ambiguous match
+ * is an error, because a wrong password disables fencing.
  */
 
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -14,11 +14,11 @@ import { MASK, maskComment, partsOfAttribute } from './secrets.ts';
 export interface Unmasked {
   /** The text with every secret that was found. */
   readonly text: string;
-  /** Whether the given text had masked values. */
+  /** Whether the input had masked values. */
   readonly masked: boolean;
   /** An error for each value that is still masked. */
   readonly problems: readonly ConfigProblem[];
-  /** Moves a problem of `text` to its place in the given text. */
+  /** Maps the position of a problem in `text` back to the input text. */
   readonly asGiven: (problem: ConfigProblem) => ConfigProblem;
 }
 
@@ -29,8 +29,8 @@ interface Insert extends Part {
 }
 
 /**
- * `inForce`: the text with the values; undefined where there is none. A value that really is `***` there stays so.
- * `secret`: see secretAttributes. `file` only names the text in the problems.
+ * `inForce` is the active text with the real values, if there is one. A value that really is `***` there is kept.
+ * For `secret`, see secretAttributes. `file` is used only in problem messages.
  */
 export function unmask(
   text: string,
@@ -64,9 +64,9 @@ export function unmask(
         const place = { at: locate(value.index - bom), path: `${tag.parents}/${tag.name}` };
         const what = `<${tag.name}>${tag.label === '' ? '' : ` "${tag.label}"`}: the value of ${value.name}`;
         const reason =
-          typeof found === 'string' ? found : ', and the version in force has none at that place';
-        const [why, hint] = inForce === undefined ? HIDDEN : [reason, 'write the value itself'];
-        problems.error(place, `${what} is hidden (${MASK})${why}`, hint);
+          typeof found === 'string' ? found : ', and the active version has no value at that position';
+        const [why, hint] = inForce === undefined ? HIDDEN : [reason, 'enter the real value'];
+        problems.error(place, `${what} is masked (${MASK})${why}`, hint);
       }
     }
   }
@@ -82,7 +82,7 @@ export function unmask(
   };
 }
 
-/** Moves a problem back by an edit that stands before it in its line. Edits are applied in the order of the text. */
+/** Shifts a problem's column to undo an earlier edit on the same line. Edits must be passed in text order. */
 function withoutEdit(
   problem: ConfigProblem,
   { line, column, by }: { readonly line: number; readonly column: number; readonly by: number },
@@ -96,11 +96,11 @@ function isWithin(index: number, start: number, length: number): boolean {
 }
 
 const HIDDEN = [
-  ', as picket config show prints it',
-  'picket config push and picket config diff put it back; for a file that is used as it is, write the value itself',
+  ', as in the output of picket config show',
+  'picket config push and picket config diff restore it; in a file that is used directly, enter the real value',
 ] as const;
 
-/** Restores comments that are unchanged since they were shown, also the parts of them that are no elements. */
+/** Restores comments that are unchanged since they were shown, including secrets in their free text. */
 function sameComments(
   text: string,
   next: ScannedText,
@@ -132,9 +132,9 @@ function finder(
     tags.filter(({ attributes }) =>
       attributes.some(({ name, raw }) => partsOfAttribute(name, raw, secret).length > 0),
     );
-  const settings = remembered((tag) => settingsText(tag, secret));
-  const thing = (tag: StartTag): string => JSON.stringify([tag.name, tag.label]);
-  const whole = (tag: StartTag): string => `${thing(tag)} ${settings(tag)}`;
+  const settings = memoized((tag) => settingsText(tag, secret));
+  const identity = (tag: StartTag): string => JSON.stringify([tag.name, tag.label]);
+  const whole = (tag: StartTag): string => `${identity(tag)} ${settings(tag)}`;
   const here = (tag: StartTag): string => `${tag.parents} ${whole(tag)}`;
   const [olds, news] = [withSecrets(before), withSecrets(next)];
   const table = (key: (tag: StartTag) => string): ((tag: StartTag) => readonly StartTag[]) => {
@@ -142,9 +142,9 @@ function finder(
     return (tag) => groups.get(key(tag)) ?? [];
   };
   const [asItWas, moved] = [table(here), table(whole)];
-  const [changed, changedAndMoved] = [table((tag) => `${tag.parents} ${thing(tag)}`), table(thing)];
+  const [changed, changedAndMoved] = [table((tag) => `${tag.parents} ${identity(tag)}`), table(identity)];
   const alike = Map.groupBy(news, here);
-  // Elements that are still there as they were: they have not been renamed.
+  // Elements that still exist unchanged cannot have been renamed.
   const there = new Set(news.map(whole));
   const twins = table((tag) => `${tag.name} ${settings(tag)}`);
   const renamed = (tag: StartTag): readonly StartTag[] =>
@@ -153,7 +153,7 @@ function finder(
   return (tag, attribute) => {
     const before = asItWas(tag);
     const now = alike.get(here(tag)) ?? [];
-    // Elements that differ in nothing but their secrets are matched in their order.
+    // Elements that differ only in their secrets are matched in order.
     const own = before.length === now.length ? before.slice(now.indexOf(tag)).slice(0, 1) : before;
     const unchanged = sole(own, attribute) ?? sole(moved(tag), attribute);
     if (unchanged !== undefined) return unchanged;
@@ -162,14 +162,16 @@ function finder(
     const bySettings = sole(renamed(tag), attribute);
     if (byName !== undefined && bySettings !== undefined && byName.raw !== bySettings.raw) {
       const other = renamed(tag)[0]?.label;
-      return `, and it could be that of "${tag.label}" or that of "${other}" in the version in force`;
+      return `, and it could belong to either "${tag.label}" or "${other}" in the active version`;
     }
     const several = [...changed(tag), ...anywhere].some((old) => secretOf(old, attribute) !== undefined);
-    return byName ?? bySettings ?? `, and the version in force has ${several ? 'several' : 'none'} for it`;
+    return (
+      byName ?? bySettings ?? `, and the active version has ${several ? 'several values' : 'no value'} for it`
+    );
   };
 }
 
-function remembered(work: (tag: StartTag) => string): (tag: StartTag) => string {
+function memoized(work: (tag: StartTag) => string): (tag: StartTag) => string {
   const known = new Map<StartTag, string>();
   return (tag) => {
     const found = known.get(tag) ?? work(tag);
@@ -178,7 +180,7 @@ function remembered(work: (tag: StartTag) => string): (tag: StartTag) => string 
   };
 }
 
-/** The shown attributes of an element, without its name. */
+/** The visible attributes of an element, excluding its name. */
 function settingsText({ attributes }: StartTag, secret: (attribute: string) => boolean): string {
   const open = attributes.filter(({ name }) => name !== 'name' && name !== 'ref' && !secret(name));
   const shown = open.map(
@@ -187,14 +189,14 @@ function settingsText({ attributes }: StartTag, secret: (attribute: string) => b
   return JSON.stringify(shown.toSorted());
 }
 
-/** The value of the attribute where all tags have the same. Tags in comments count only where there are no others. */
+/** Returns the attribute's value if all tags agree. Commented-out tags are used only if there are no others. */
 function sole(tags: readonly StartTag[], attribute: string): RawValue | undefined {
   const live = tags.filter(({ inComment }) => !inComment);
   const [first, ...others] = (live.length > 0 ? live : tags).map((tag) => secretOf(tag, attribute));
   return others.every((value) => value?.raw === first?.raw) ? first : undefined;
 }
 
-/** Finds an attribute in either spelling (`passwd`, `password`): fence agents take both. */
+/** Finds an attribute in either spelling (`passwd`, `password`), because fence agents accept both. */
 function secretOf({ attributes }: StartTag, wanted: string): RawValue | undefined {
   const plain = (name: string): string =>
     name.toLowerCase().replaceAll('-', '_').replace('password', 'passwd');
@@ -204,7 +206,7 @@ function secretOf({ attributes }: StartTag, wanted: string): RawValue | undefine
   );
 }
 
-/** `edits`: in the order of the text. */
+/** `edits` must be in text order. */
 function applied(text: string, edits: readonly Insert[]): string {
   const parts: string[] = [];
   let from = 0;
@@ -215,14 +217,14 @@ function applied(text: string, edits: readonly Insert[]): string {
   return `${parts.join('')}${text.slice(from)}`;
 }
 
-// Puts the secrets back into one value shown with `***` in their place: all of it, or parts of a command.
+// The functions below restore the secrets in one masked value: the whole value, or parts of a command.
 
 function hiddenParts({ name, raw }: RawValue, secret: Secret): readonly Part[] {
   if (!raw.includes(MASK)) return [];
   return partsOfAttribute(name, raw, secret).filter((part) => textOf(raw, part) === MASK);
 }
 
-/** The old text of each masked part; undefined where that can't be told. */
+/** Returns the original text of each masked part, or undefined where the match is ambiguous. */
 function restoreParts(
   value: RawValue,
   parts: readonly Part[],
@@ -234,7 +236,7 @@ function restoreParts(
   const used = new Set<Part>();
   return parts.map((part) => {
     const lead = leadOf(value.raw, part);
-    // Take the first that is still free: two passwords after the same word keep their order.
+    // Use the first unused match, so that two passwords with the same prefix keep their order.
     const same = olds.filter((old) => leadOf(before.raw, old) === lead);
     const old = whole
       ? olds[0]
@@ -251,7 +253,7 @@ function textOf(raw: string, { index, length }: Part): string {
   return raw.slice(index, index + length);
 }
 
-/** The text before a secret, which tells which one it is: `--password=`, `-p `, `https://hooks.example.com/`. */
+/** The prefix that identifies a secret: `--password=`, `-p `, `https://hooks.example.com/`. */
 function leadOf(raw: string, { index }: Part): string {
   return /[^\s,]*\s*$/.exec(raw.slice(Math.max(0, index - 200), index))?.[0] ?? '';
 }

@@ -1,10 +1,10 @@
 /**
- * Takes secrets out of the output of agents, fence agents and scripts. One mechanism for all of them.
+ * Redacts secrets from the output of resource agents, fence agents and scripts.
  *
- * A value is hidden wherever it stands, but for one that is in texts by chance: shorter than three characters, a common
- * word, or a word that its own configuration shows openly, as the login or the service's name. A value of less than
- * eight characters counts only as a word of its own, also right after an option's letter (`-pabc`). What follows the
- * name of a secret (`passwd=1`, `--token x`) is hidden whatever it is.
+ * A value is redacted everywhere, unless it is likely to appear by chance: it is shorter than three characters, is a
+ * common word, or is already visible in the configuration, for example as a login or service name. A value shorter than
+ * eight characters matches only as a whole word, or directly after a short option (`-pabc`). Anything that follows the
+ * name of a secret (`passwd=1`, `--token x`) is always redacted.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { CUT } from '../harmless.ts';
@@ -13,11 +13,11 @@ import { type Part, partsText, replaceParts } from './secret-parts.ts';
 import { MASK, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
 export interface Redactor {
-  /** Adds secrets. None is ever forgotten, since an operation that began with an old one may still print it. */
+  /** Adds secrets. They are never removed, because an operation that started with an old secret may still print it. */
   learn(secrets: readonly string[]): void;
   /** Hides secrets in the output of a program. */
   redact(text: string): string;
-  /** Hides only known secrets: for our own texts, whose `password="..."` is advice. */
+  /** Hides only known secrets. Use it for Picket's own messages, in which `password="..."` is an example. */
   redactKnown(text: string): string;
 }
 
@@ -28,9 +28,9 @@ const COMMON: ReadonlySet<string> = new Set(
   pass passwd password ${MASK}`.split(/\s+/),
 );
 
-/** Secrets that begin alike. */
+/** Secrets with a common prefix. */
 interface Alike {
-  /** Lengths of the secrets, the longest first: a password that contains another one has to go as a whole. */
+  /** Their lengths, longest first, so that a password that contains another one is redacted completely. */
   readonly lengths: number[];
   readonly secrets: Set<string>;
 }
@@ -73,7 +73,7 @@ export function createRedactor(secrets: readonly string[] = []): Redactor {
   return redactor;
 }
 
-/** The secret in the forms in which a program may print it that has read it from XML, or writes JSON. */
+/** The forms in which a program may print the secret: plain, XML-escaped or JSON-escaped. */
 function formsOf(secret: string): readonly string[] {
   if (!/[&<>"'\\]/.test(secret)) return [secret];
   const xml = secret.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
@@ -85,7 +85,7 @@ function formsOf(secret: string): readonly string[] {
   ];
 }
 
-/** Length of the secret that begins at `index`, or of the beginning of one that was cut; 0 for none. */
+/** Returns the length of the complete or truncated secret at `index`, or 0 if there is none. */
 function longestAt(text: string, index: number, { lengths, secrets }: Alike): number {
   for (const length of lengths) {
     const there = text.slice(index, index + length);
@@ -104,14 +104,14 @@ function isWord(text: string, index: number, length: number): boolean {
   );
 }
 
-/** The secrets of a cluster.xml, as programs get them, without the words that it shows openly. Pure. */
+/** The secrets in a cluster.xml as programs receive them, excluding words that are visible elsewhere in the file. */
 export function secretsOf(text: string, secret: (attribute: string) => boolean): readonly string[] {
   const parts = secretParts(text, secret);
   const values = parts.map(({ index, length }) => withoutEntities(text.slice(index, index + length)));
   return withoutShownText(values, replaceParts(text, parts, MASK));
 }
 
-/** The problems of a cluster.xml, without the secrets that their messages quote. */
+/** Redacts any secrets that the problem messages quote. */
 export function discreetProblems(
   problems: readonly ConfigProblem[],
   text: string,
@@ -127,7 +127,7 @@ export function discreetProblems(
   }));
 }
 
-/** The secrets among the attributes of one resource or device, without the words that these show openly. */
+/** The secrets in the attributes of one resource or device, excluding words that are visible in its other values. */
 export function secretsAmong(
   attributes: Readonly<Record<string, string>>,
   secret: (attribute: string) => boolean,

@@ -1,6 +1,6 @@
 /**
- * Finds secrets inside a value, a command or a comment: after a name that says so, and in an address. Only these parts
- * are hidden, since the reader needs the rest. All of it takes linear time: a value may be as long as a file. Pure.
+ * Finds secrets inside a value, a command or a comment: after a secret's name, or in a URL. Only these parts are hidden,
+ * because the reader needs the rest. Everything runs in linear time, because a value may be as long as the file.
  */
 
 /** Part of a text. */
@@ -11,7 +11,7 @@ export interface Part {
 
 const SECRET =
   /pass|pwd|psk|secret|token|community|hexadecimal_kg|credential|auth_?string|(?:api|access|private|shared)_?key|(?:^|_)pw(?:$|_)/;
-/** Names that only point at a secret: a script that prints it, a file that holds it, a prompt that asks for it. */
+/** Names that only refer to a secret, such as a script that prints it, a file that contains it, or a prompt. */
 const POINTS_AT_SECRET = /(?:script|file|path|prompt)$/;
 
 /** Whether this is the name of a secret, in any spelling (`passwd`, `snmp-priv-passwd`, `--password`, `PGPASSWORD`). */
@@ -20,28 +20,28 @@ export function isSecretName(text: string): boolean {
   return SECRET.test(name) && !POINTS_AT_SECRET.test(name);
 }
 
-/** `NAME=`, `--name=`, `--name `, `name "`. A word is tried from its start only. */
+/** `NAME=`, `--name=`, `--name `, `name "`. Matches only at the start of a word. */
 const GIVEN = /(?<![\w.-])([\w.-]+)(?:=|\s+(?!-|(?:is|was|or|and|must|has|needs)\s))/g;
-/** A secret as people write it: `old password: x`, `the token is x`. */
-const TOLD = /(?<![\w.-])([\w.-]+)(?:\s*[:=]\s*|\s+(?:is|was)\s+)/g;
-/** A value in quotes, also as XML writes them; else up to a blank, a quote that ends a word, or the next setting. */
+/** A secret in prose: `old password: x`, `the token is x`. */
+const IN_PROSE = /(?<![\w.-])([\w.-]+)(?:\s*[:=]\s*|\s+(?:is|was)\s+)/g;
+/** A quoted value, including XML-escaped quotes. A bare value ends at whitespace, a closing quote or the next setting. */
 const QUOTED = /&quot;(.*?)&quot;|&apos;(.*?)&apos;|"([^"]*)"|'([^']*)'/sy;
 const BARE = /(?:(?!(?:&quot;|&apos;|["'])(?:[\s;,)}\]>]|\/>|$)|,[\w.-]+=)[^\s<]){1,4096}/y;
 const ENTITY = /&#?\w{1,8};$/;
 
-/** Programs that take a password after a letter. */
+/** Programs that take a password after a short option. */
 const BY_LETTER: readonly (readonly [RegExp, RegExp])[] = [
   [/\b(?:mysql|mariadb)/, /(?<=\s)-p/g],
   [/\bsshpass\b/, /(?<=\s)-p\s*/g],
   [/\bipmitool\b/, /(?<=\s)-P\s*/g],
   [/\bcurl\b/, /(?<=\s)(?:-u|--user)[\s=]*[^\s:]*:/g],
 ];
-/** A password in an address: `://user:password@`. */
+/** A password in a URL: `://user:password@`. */
 const IN_ADDRESS = /:\/\/[^\s/:@]*:([^\s/]+)@/g;
-/** A webhook's path is the password to it. */
-const BEHIND_HOST = /^\s*\w+:\/\/[^\s/]+\/(?=\S)/;
+/** The path of a webhook URL acts as its password. */
+const BEFORE_PATH = /^\s*\w+:\/\/[^\s/]+\/(?=\S)/;
 
-/** Matches every text that may hold a secret; most texts don't match, and need no further search. */
+/** A quick filter for text that may contain a secret. Most text does not match and needs no further search. */
 const MAYBE = new RegExp(`${SECRET.source.replaceAll('_', '[_-]')}|pw|://|mysql|mariadb|ipmitool|curl`, 'i');
 
 /** Secrets in a command, a list of variables or options, or the output of a program. */
@@ -61,19 +61,19 @@ export function partsText(text: string): readonly Part[] {
   return parts;
 }
 
-/** Secrets in text that a person wrote. */
+/** Secrets in free text. */
 export function partsOfComment(text: string): readonly Part[] {
-  return [...named(text, TOLD, () => true), ...partsText(text)];
+  return [...named(text, IN_PROSE, () => true), ...partsText(text)];
 }
 
-/** Secrets in the value of an attribute that is no secret as a whole. */
+/** Secrets inside the value of an attribute that is not itself a secret. */
 export function partsOfValue(attribute: string, value: string): readonly Part[] {
-  const path = attribute === 'url' ? BEHIND_HOST.exec(value)?.[0].length : undefined;
+  const path = attribute === 'url' ? BEFORE_PATH.exec(value)?.[0].length : undefined;
   if (path !== undefined) return [{ index: path, length: value.trimEnd().length - path }];
   return partsText(value);
 }
 
-/** The text with `by` in place of these parts, which may overlap. */
+/** Replaces the parts, which may overlap, with `by`. */
 export function replaceParts(text: string, parts: readonly Part[], by: string): string {
   if (parts.length === 0) return text;
   const pieces: string[] = [];
@@ -121,7 +121,7 @@ function matchAt(text: string, pattern: RegExp, index: number): RegExpExecArray 
   return one.exec(text);
 }
 
-/** Length without what ends a sentence or a command. An entity ends so, too. */
+/** Returns the length without trailing punctuation. The semicolon of an entity is kept. */
 function withoutEnding(value: string): number {
   let length = value.length;
   if (!ENTITY.test(value.slice(-10)))

@@ -1,10 +1,10 @@
-/** Takes the secrets out of the text of a cluster.xml, so that it can be shown. Pure; `masked.ts` is the way back. */
+/** Masks the secrets in the text of a cluster.xml so that it can be shown. `masked.ts` restores them. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { isSecretName, type Part, partsOfComment, partsOfValue, replaceParts } from './secret-parts.ts';
 
-/** An attribute with its value, also in a comment. A word is tried from its start only: it may be as long as a file. */
+/** An attribute and its value, also in comments. Matches only at a word start, because a word may be very long. */
 const ATTRIBUTE = /(?<![\w.:-])([\w.:-]+)(\s*=\s*)("[^"]*"|'[^']*')/g;
-/** Corosync's `<totem token="21000">` is a wait in ms. */
+/** Corosync's `<totem token="21000">` is a timeout in ms, not a secret. */
 const WAIT = /^\d{1,7}$/;
 const COMMENT = '<!--';
 const COMMENT_END = '-->';
@@ -12,7 +12,7 @@ const COMMENT_END = '-->';
 /** The text that replaces a secret. */
 export const MASK = '***';
 
-/** The text with `***` for values of attributes that `secret` names, and for secrets in other values and comments. */
+/** Masks the attributes that `secret` selects, and secrets inside other values and comments. */
 export function maskSecrets(text: string, secret: (attribute: string) => boolean): string {
   return replaceParts(text, secretParts(text, secret), MASK);
 }
@@ -35,7 +35,7 @@ export function secretParts(text: string, secret: (attribute: string) => boolean
   return parts;
 }
 
-/** The secret parts of a value: all of it, or what is secret in it. */
+/** The secret parts of a value, which may be the whole value. */
 export function partsOfAttribute(
   name: string,
   value: string,
@@ -45,13 +45,13 @@ export function partsOfAttribute(
   return secret(name) ? [{ index: 0, length: value.length }] : partsOfValue(name, value);
 }
 
-/** The problem of a file with secrets that everybody here can read, with the way out; undefined for other modes. */
+/** Returns the problem and remedy for a world-readable file with secrets, or undefined for other modes. */
 export function exposure(path: string, mode: number): string | undefined {
   if ((mode & 0o004) === 0) return undefined;
-  return `it holds passwords, and everybody on this host can read it: chmod 600 ${path}`;
+  return `it contains passwords and is readable by all users on this host: chmod 600 ${path}`;
 }
 
-/** Whether an attribute of that name is a secret: one of the agents says so, or the name itself. */
+/** Returns a test for secret attributes, based on agent metadata and on the attribute name. */
 export function secretAttributes(
   agents: Pick<AgentRegistry, 'types' | 'find'>,
 ): (attribute: string) => boolean {
@@ -61,11 +61,11 @@ export function secretAttributes(
     ),
   );
   // A long file has the same few names thousands of times.
-  const answers = new Map<string, boolean>();
+  const cache = new Map<string, boolean>();
   return (name) => {
-    const answer = answers.get(name) ?? (named.has(name) || isSecretName(name));
-    answers.set(name, answer);
-    return answer;
+    const isSecret = cache.get(name) ?? (named.has(name) || isSecretName(name));
+    cache.set(name, isSecret);
+    return isSecret;
   };
 }
 

@@ -1,14 +1,14 @@
-/** Decodes the bytes of a text file, whatever program saved it: the only place that knows encodings. */
+/** Decodes a text file, regardless of the program that saved it. No other module handles encodings. */
 
 const UTF16 = { little: 'utf-16le', big: 'utf-16be' } as const;
-/** Longest `<?xml ...?>` that is looked at. */
+/** The maximum length of `<?xml ...?>` that is examined. */
 const LONGEST_DECLARATION = 200;
 const DECLARED = /^(?:\xEF\xBB\xBF)?\s*<\?xml[^>]*\bencoding\s*=\s*["']([\w.:-]+)["']/;
 
 /**
- * The encoding is the one that the file marks: by a byte-order mark, as UTF-16 without one, or in `<?xml ...?>`.
- * Anything else is UTF-8; invalid bytes become U+FFFD, and a value with that is refused. A byte-order mark of UTF-8
- * stays, as the digest of a cluster.xml counts it.
+ * Detects the encoding from a byte order mark, from the byte pattern of UTF-16, or from `<?xml ...?>`. Anything else is
+ * UTF-8. Invalid bytes become U+FFFD, and values that contain it are rejected later. A UTF-8 byte order mark is kept,
+ * because it is part of the cluster.xml digest.
  */
 export function decodeText(bytes: Uint8Array): string {
   const wide = utf16Of(bytes);
@@ -25,13 +25,13 @@ export function decodeText(bytes: Uint8Array): string {
 function utf16Of([first, second, third, fourth]: Uint8Array): string | undefined {
   if (first === 0xff && second === 0xfe) return UTF16.little;
   if (first === 0xfe && second === 0xff) return UTF16.big;
-  // UTF-16 without a mark shows in the first two characters, which are ASCII in these files.
+  // UTF-16 without a mark is recognizable from the first two characters, which are ASCII in these files.
   if (first !== 0 && second === 0 && third !== 0 && fourth === 0) return UTF16.little;
   if (first === 0 && second !== 0 && third === 0 && fourth !== 0) return UTF16.big;
   return undefined;
 }
 
-/** The encoding that `<?xml ...?>` declares; undefined without one that is known. */
+/** Returns a decoder for the encoding in `<?xml ...?>`, or undefined if it is missing or unknown. */
 function declaredEncoding(bytes: Uint8Array): InstanceType<typeof TextDecoder> | undefined {
   const head = Buffer.from(bytes.subarray(0, LONGEST_DECLARATION)).toString('latin1');
   const name = DECLARED.exec(head)?.[1];
@@ -43,9 +43,9 @@ function declaredEncoding(bytes: Uint8Array): InstanceType<typeof TextDecoder> |
   }
 }
 
-/** Declares the text as UTF-8: as such it goes on, to other nodes and into files. */
+/** Changes the declared encoding to UTF-8, in which the text is sent to other nodes and written to files. */
 function asUtf8(text: string): string {
   const head = text.slice(0, LONGEST_DECLARATION);
-  const told = head.replace(/^(\s*<\?xml[^>]*\bencoding\s*=\s*["'])[\w.:-]+/, '$1UTF-8');
-  return told + text.slice(LONGEST_DECLARATION);
+  const updated = head.replace(/^(\s*<\?xml[^>]*\bencoding\s*=\s*["'])[\w.:-]+/, '$1UTF-8');
+  return updated + text.slice(LONGEST_DECLARATION);
 }

@@ -1,7 +1,7 @@
-/** Edits the text of a cluster.xml: comments, order and form of all that is not meant stay as they are. Pure. */
+/** Edits the text of a cluster.xml while preserving its comments, order and formatting. */
 import { type ElementPlace, elementPlaces } from './places.ts';
 
-/** A replacement in the text: `remove` characters from `at` on. */
+/** Replaces `remove` characters, starting at `at`. */
 export interface Edit {
   readonly at: number;
   readonly remove: number;
@@ -10,13 +10,13 @@ export interface Edit {
 
 export interface EditedText {
   readonly text: string;
-  /** The changes as `diff` shows them: `-` and `+` lines, each change below the number of its line. */
+  /** The changes as `-` and `+` lines, each group preceded by its line number. */
   readonly diff: readonly string[];
 }
 
 /**
- * The text with the edits and the next config_version. `edits` gets the text without a byte order mark. Returns the
- * problem when there is one, or no `<cluster config_version>`.
+ * Applies the edits and increments config_version. `edits` receives the text without a byte order mark. Returns a
+ * problem if `edits` does, or if there is no `<cluster config_version>`.
  */
 export function editCluster(
   text: string,
@@ -53,8 +53,8 @@ function versionEdit(text: string, places: readonly ElementPlace[], version?: nu
 }
 
 /**
- * Adds lines to a part of `<cluster>`, such as `rm`: behind the last of its elements with one of these names, on lines
- * of their own and with the same indent. A part that is missing is made. Undefined without `</cluster>`.
+ * Adds lines to a section of `<cluster>`, such as `rm`, after the last element named in `kin` and with its indentation.
+ * A missing section is created. Returns undefined if there is no `</cluster>`.
  */
 export function insertion(
   text: string,
@@ -77,34 +77,34 @@ export function insertion(
   const last = siblings.findLast(({ name }) => kin.includes(name)) ?? siblings.at(-1);
   const indent = indentAt(text, last?.start) ?? `${outer}  `;
   const block = lines.map((line) => indent + line).join(eol);
-  if (last !== undefined) return { at: behind(text, last.after), remove: 0, insert: eol + block };
+  if (last !== undefined) return { at: afterComments(text, last.after), remove: 0, insert: eol + block };
   if (!parent.empty) return atLineOf(text, parent.end, block, eol);
   const slash = text.lastIndexOf('/', parent.inside);
   return { at: slash, remove: parent.inside - slash, insert: `>${eol}${block}${eol}${outer}</${part}>` };
 }
 
-/** Takes an element out, with its lines where nothing else stands on them. */
+/** Removes an element, along with its lines if they contain nothing else. */
 export function removal(text: string, { start, after }: ElementPlace): Edit {
   const line = text.lastIndexOf('\n', start - 1) + 1;
-  const end = behind(text, after);
+  const end = afterComments(text, after);
   const isAlone = text.slice(line, start).trim() === '' && /^\r?\n/.test(text.slice(end));
   if (!isAlone) return { at: start, remove: after - start, insert: '' };
   return { at: line, remove: text.indexOf('\n', end) + 1 - line, insert: '' };
 }
 
-/** The position behind an element, after comments that follow it on its line: they belong to it. */
-function behind(text: string, index: number): number {
+/** Returns the position after an element and any trailing comments on its line, which belong to it. */
+function afterComments(text: string, index: number): number {
   return index + (/^(?:[ \t]|<!--[^\n]*?-->)*(?=\r?\n)/.exec(text.slice(index))?.[0].length ?? 0);
 }
 
-/** Inserts lines before what is at `index`, also where other text stands before it on its line. */
+/** Inserts lines before `index`, breaking the line if other text precedes it. */
 function atLineOf(text: string, index: number, block: string, eol: string): Edit {
   const line = text.lastIndexOf('\n', index - 1) + 1;
   if (text.slice(line, index).trim() === '') return { at: line, remove: 0, insert: block + eol };
   return { at: index, remove: 0, insert: eol + block + eol };
 }
 
-/** The indent of what is at `index`: all that stands before it on its line. Undefined if that is not blank. */
+/** Returns the indentation before `index`, or undefined if other text precedes it on its line. */
 function indentAt(text: string, index: number | undefined): string | undefined {
   if (index === undefined) return undefined;
   const before = text.slice(text.lastIndexOf('\n', index - 1) + 1, index);
@@ -130,7 +130,7 @@ function diffOf(text: string, edits: readonly Edit[]): readonly string[] {
     const changed = apply(old, [{ ...edit, at: edit.at - start }]);
     const before = old.split(/\r?\n/);
     const after = changed.split(/\r?\n/);
-    // Equal lines at either end of the piece are no change.
+    // Skip unchanged lines at both ends.
     let head = 0;
     while (head < before.length && head < after.length && before[head] === after[head]) head += 1;
     let tail = 0;

@@ -1,11 +1,11 @@
-/** The tree that reading XML gives: elements and attributes with their places. */
+/** The parsed XML tree: elements and attributes with their positions. */
 
 import type { Place } from '#src/config/problems.ts';
 import type { Position } from './positions.ts';
 
 export interface XmlAttribute {
   readonly name: string;
-  /** Entities resolved, line ends and tabs turned into spaces. */
+  /** The value with entities resolved, and line breaks and tabs converted to spaces. */
   readonly value: string;
   readonly at: Position;
   readonly nameAt: Position;
@@ -16,11 +16,11 @@ export interface XmlElement extends Place {
   readonly attributes: ReadonlyMap<string, XmlAttribute>;
   readonly children: readonly XmlElement[];
   readonly at: Position;
-  /** `/cluster/rm/service[web]`: names of the elements, with what their `name` or `ref` says. */
+  /** Element names, each with its `name` or `ref` value: `/cluster/rm/service[web]`. */
   readonly path: string;
 }
 
-/** Stands for an omitted element, so that problems with its defaults are reported at the parent. */
+/** A placeholder for an omitted element, so that problems with its defaults are reported at the parent. */
 export function emptyElement(name: string, { at, path }: XmlElement): XmlElement {
   return { name, attributes: new Map(), children: [], at, path };
 }

@@ -1,6 +1,6 @@
 /**
- * Reads XML into a tree in which every element and attribute knows its place, for messages with line and column.
- * Nothing is fetched and no entity expands but XML's own five, so a file can neither reach out nor blow up.
+ * Parses XML into a tree that records the line and column of every element and attribute. Nothing is fetched, and only
+ * the five predefined entities are expanded, so a file can neither access external data nor exhaust memory.
  */
 import { SaxesParser } from 'saxes';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -13,13 +13,13 @@ import type { XmlElement } from './element.ts';
 import { createLocator, type Position } from './positions.ts';
 import { createTagStack, type TagStack } from './tags.ts';
 
-/** A file of garbage would give a problem for each character: one a line, and only on so many lines. */
+/** A garbage file would cause one problem per character, so report one per line, for at most this many lines. */
 const GARBAGE_LIMIT = 20;
 
 const FIRST = new RegExp(`[^\\s${ODD_BLANKS}]`);
 
 export interface XmlResult {
-  /** Undefined when the elements can't be told apart, so that nothing would be judged that is not there. */
+  /** Undefined if the structure is too broken to validate without reporting false errors. */
   readonly root: XmlElement | undefined;
   readonly problems: readonly ConfigProblem[];
 }
@@ -29,20 +29,20 @@ interface SyntaxError {
   readonly hint: string | undefined;
   /** Index of the character to point at. */
   readonly index: number;
-  /** Whether the elements can't be told apart any more. */
+  /** Whether the error makes the element structure unreliable. */
   readonly structural: boolean;
   /** Whether the file probably has thousands of such errors. */
   readonly garbage: boolean;
 }
 
-/** Messages about slips that the pairing of tags, the reading of attributes and slips/ report better. */
+/** Parser errors that tag pairing, attribute reading and slips/ report with better messages. */
 const ELSEWHERE =
   /^(unexpected close tag|unmatched closing tag|unclosed tag|duplicate attribute|unquoted attribute value|documents may contain only one root)/;
 
-/** Text that may stand before the first element. */
+/** Text that may precede the root element. */
 const PROLOG = /^(?:\s*<\?[\s\S]*?\?>|\s*<!--[\s\S]*?-->)*/;
 
-/** `file` only names the text in the problems. Never throws. */
+/** Never throws. `file` is used only in problem messages. */
 export function parseXml(text: string, file: string): XmlResult {
   const problems = createProblems(file);
   const start: Place = { at: { line: 1, column: 1 }, path: '/' };
@@ -58,8 +58,8 @@ export function parseXml(text: string, file: string): XmlResult {
   if (first.good)
     return { root: first.tags.root(), problems: sortProblems([...problems.list, ...first.list]) };
   const lineOf = (index: number): number => locate(index).line;
-  const mended = read(findSlips(given, true, lineOf));
-  const { tags, list } = mended.tags.paired() ? mended : read(findSlips(given, false, lineOf));
+  const repaired = read(findSlips(given, true, lineOf));
+  const { tags, list } = repaired.tags.paired() ? repaired : read(findSlips(given, false, lineOf));
   const all = sortProblems([...problems.list, ...list]);
   if (!tags.broken()) return { root: tags.root(), problems: all };
   return { root: undefined, problems: all.filter(({ severity }) => severity === 'error') };
@@ -82,10 +82,10 @@ interface Parsed {
   readonly good: boolean;
 }
 
-/** Thrown when the rest of the text can't tell anything more. */
-class Enough extends Error {}
+/** Thrown when further parsing cannot produce useful messages. */
+class StopParsing extends Error {}
 
-/** Parses the text. Without `slips` it stops at the first complaint, else it reports them and reads the mended text. */
+/** Without `slips`, stops at the first error. With `slips`, reports them and parses the repaired text. */
 function parse(
   given: string,
   locate: (index: number) => Position,
@@ -97,20 +97,20 @@ function parse(
   const parser = new SaxesParser({ position: false });
   const lines = new Set<number>();
   const complain = (): void => {
-    if (slips === undefined || tags.lost() || problems.list.length > MOST_SLIPS) throw new Enough();
+    if (slips === undefined || tags.lost() || problems.list.length > MOST_SLIPS) throw new StopParsing();
   };
-  let told = 0;
-  const tell = (before: number): void => {
+  let reported = 0;
+  const reportUpTo = (before: number): void => {
     for (;;) {
-      const slip = slips?.found[told];
+      const slip = slips?.found[reported];
       if (slip === undefined || slip.index >= before) return;
       problems.error({ at: locate(slip.index), path: tags.path() }, slip.message, slip.hint);
-      told += 1;
+      reported += 1;
     }
   };
   parser.on('opentagstart', (tag) => {
     const start = text.lastIndexOf('<', parser.position - 2);
-    tell(start);
+    reportUpTo(start);
     tags.begin(tag.name, start);
   });
   parser.on('attribute', ({ name, value }) => {
@@ -118,17 +118,17 @@ function parse(
   });
   parser.on('opentag', () => {
     tags.open();
-    tell(parser.position);
+    reportUpTo(parser.position);
   });
   parser.on('closetag', (tag) => {
-    tell(parser.position);
+    reportUpTo(parser.position);
     tags.close(tag.name, parser.position);
   });
-  parser.on('text', (words) => {
-    if (words.trim() !== '') complain();
-    tags.text(words, parser.position);
+  parser.on('text', (content) => {
+    if (content.trim() !== '') complain();
+    tags.text(content, parser.position);
   });
-  parser.on('cdata', (words) => tags.text(words, parser.position));
+  parser.on('cdata', (content) => tags.text(content, parser.position));
   parser.on('doctype', () => {
     problems.warning({ at: locate(parser.position - 1), path: '/' }, 'the DOCTYPE is ignored');
   });
@@ -150,22 +150,21 @@ function parse(
   });
   try {
     parser.write(text);
-    tell(Infinity);
+    reportUpTo(Infinity);
     if (slips?.end === undefined) {
       parser.close();
       tags.end();
     } else tags.spoil();
   } catch (error) {
-    if (!(error instanceof Enough)) throw error;
+    if (!(error instanceof StopParsing)) throw error;
     tags.spoil();
   }
   return { tags, list: problems.list, good: slips === undefined && !tags.broken() };
 }
 
 /**
- * Puts the parser's messages into words for someone who edits a configuration file. The parser's message in other words;
- * undefined when it says nothing of its own. `end`: index after the character that the parser stopped at; `root`: the
- * element that has ended, if any.
+ * Rewords a parser error for an operator who is editing the file. Returns undefined if the error is reported elsewhere.
+ * `end` is the index after the character at which the parser stopped. `root` is the root element if it is already closed.
  */
 function explainSyntaxError(
   message: string,
@@ -180,14 +179,19 @@ function explainSyntaxError(
   switch (message) {
     case 'undefined entity.':
     case 'malformed character entity.':
-      return { ...local, index: text.lastIndexOf('&', at), message: 'this &...; stands for no character' };
+      return { ...local, index: text.lastIndexOf('&', at), message: 'unknown or malformed entity (&...;)' };
     case 'no whitespace between attributes.':
-      return { ...local, message: 'a space is missing between two attributes' };
+      return { ...local, message: 'missing space between two attributes' };
     case 'text data outside of root node.': {
       const before = root === undefined ? (PROLOG.exec(text)?.[0].length ?? 0) : afterMarkup(text, at);
       const index = before + text.slice(before, at).search(/\S|$/);
-      const where = root === undefined ? 'stands before the first element' : `follows the end of <${root}>`;
-      return { ...fatal, index, message: `text ${where}`, hint: 'remove it, or write <!-- text -->' };
+      const where = root === undefined ? 'before the root element' : `after the end of <${root}>`;
+      return {
+        ...fatal,
+        index,
+        message: `unexpected text ${where}`,
+        hint: 'remove it, or make it a comment: <!-- text -->',
+      };
     }
     case 'unexpected end.':
       return { ...fatal, message: 'the file ends in the middle of a tag, a comment or a value' };
@@ -198,7 +202,7 @@ function explainSyntaxError(
   }
 }
 
-/** Index after the last tag or comment before `at`; a `>` too many is text. */
+/** Returns the index after the last tag or comment before `at`. An extra `>` is treated as text. */
 function afterMarkup(text: string, at: number): number {
   return text.slice(0, at).search(/(?<!>)>+[^>]*$/) + 1;
 }

@@ -1,4 +1,4 @@
-/** Where elements begin and end in a text, for edits that leave every other character as it is. */
+/** Finds the start and end of each element in a text, for edits that preserve all other characters. */
 import { SaxesParser } from 'saxes';
 
 export interface ElementPlace {
@@ -9,15 +9,15 @@ export interface ElementPlace {
   readonly start: number;
   /** Index after the `>` of the start tag. */
   readonly inside: number;
-  /** Index of the `<` of the end tag; `inside` for an element that ends itself. */
+  /** Index of the `<` of the end tag. Equal to `inside` for a self-closing element. */
   end: number;
   /** Index after the element. */
   after: number;
-  /** Whether the element ends itself: `<rm/>`. */
+  /** Whether the element is self-closing: `<rm/>`. */
   empty: boolean;
 }
 
-/** All elements in the order of the text. The text must be well-formed; a BOM is not part of it. */
+/** Returns all elements in text order. The text must be well-formed and must not start with a BOM. */
 export function elementPlaces(text: string): readonly ElementPlace[] {
   const found: ElementPlace[] = [];
   const open: ElementPlace[] = [];

@@ -1,4 +1,4 @@
-/** Where in a text an index lies, as editors count: for the line and column of every problem. */
+/** Converts a text index to the line and column that an editor would show. */
 
 /** 1-based. Columns count characters (code points), a tab as one. */
 export interface Position {
@@ -19,7 +19,7 @@ export function createLocator(text: string): (index: number) => Position {
       if ((starts[middle] ?? 0) <= index) low = middle;
       else high = middle - 1;
     }
-    // Bounded, because a file without line ends would be counted from its start for each position.
+    // Limit the code point count, because a file without line breaks would be rescanned for every position.
     const before = text.slice(starts[low], index);
     return {
       line: low + 1,

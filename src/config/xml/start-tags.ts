@@ -1,6 +1,6 @@
 /**
- * The start tags of a text with the raw values of their attributes, also those inside of comments: for edits of single
- * values that leave every other character as it is. Forgiving, since the text may be one that is still being written.
+ * Scans a text for start tags and their raw attribute values, including those in comments, so that single values can be
+ * edited in place. The scanner is lenient, because the text may be an unfinished draft.
  */
 
 export interface RawValue {
@@ -16,7 +16,7 @@ export interface StartTag {
   readonly name: string;
   /** Value of its `name` or `ref`; empty without one. */
   readonly label: string;
-  /** The elements around it with their labels: `/cluster/rm/service[web]`. */
+  /** The path of the enclosing elements, with their labels: `/cluster/rm/service[web]`. */
   readonly parents: string;
   readonly attributes: readonly RawValue[];
   /** Whether the tag is commented out. */
@@ -45,7 +45,7 @@ export function scanStartTags(text: string): ScannedText {
 interface Piece {
   readonly from: number;
   readonly to: number;
-  /** Elements around it: name and label. */
+  /** The enclosing elements. */
   readonly open: readonly OpenTag[];
   readonly inComment: boolean;
 }

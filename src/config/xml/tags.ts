@@ -1,6 +1,6 @@
 /**
- * Builds the tree of elements from the parser's events and pairs start with end tags. The parser gives up its own
- * pairing at the first wrong end tag; this one goes on, so that two wrong end tags give two messages.
+ * Builds the element tree from parser events and pairs start tags with end tags. The parser stops pairing at the first
+ * mismatched end tag. This module continues, so that each mismatch gets its own message.
  */
 
 import type { Place, Problems } from '#src/config/problems.ts';
@@ -9,14 +9,14 @@ import { pastedInto } from '#src/config/xml/slips/odd-characters.ts';
 import type { XmlAttribute, XmlElement } from './element.ts';
 import type { Position } from './positions.ts';
 
-/** Deepest nesting that is read. */
+/** The maximum nesting depth. */
 export const XML_DEPTH_LIMIT = 64;
 
 /** `&#x10FFFF;` */
 const LONGEST_ENTITY = 10;
-/** Names of so few letters always look alike. */
+/** Names this short always look similar, so they are not treated as misspellings. */
 const SHORT = 4;
-/** How far to look for the next end tag: blanks and a name. */
+/** How far to search for the next end tag, allowing for whitespace and a name. */
 const LONGEST_GAP = 1_000;
 
 interface OpenElement extends XmlElement {
@@ -29,17 +29,17 @@ export interface TagStack {
   begin(name: string, index: number): void;
   /** `end`: index after the closing quote. */
   attribute(name: string, value: string, end: number): void;
-  /** Adds the element, when all of its attributes are there. */
+  /** Adds the element after all of its attributes have been read. */
   open(): void;
-  /** `name` of a start tag that ended itself; `end`: index after the `>`. */
+  /** `name` is used for a self-closing tag. `end` is the index after the `>`. */
   close(name: string, end: number): void;
-  text(words: string, end: number): void;
+  text(content: string, end: number): void;
   end(): void;
   /** Notes that neither the elements nor later messages can be trusted. */
   spoil(): void;
   lost(): boolean;
   broken(): boolean;
-  /** Whether each tag had its end. */
+  /** Whether every start tag had a matching end tag. */
   paired(): boolean;
   isOpen(): boolean;
   path(): string;
@@ -57,8 +57,8 @@ export function createTagStack(
   let broken = false;
   let lost = false;
   let paired = true;
-  /** Elements that ended with `/>`. */
-  const endedThemselves = new WeakSet<XmlElement>();
+  /** Self-closing elements. */
+  const selfClosing = new WeakSet<XmlElement>();
   let closedAt = -1;
 
   const path = (): string => stack.at(-1)?.path ?? '/';
@@ -75,36 +75,36 @@ export function createTagStack(
       const open = stack.slice(outer + 1);
       if (!failStart(open))
         for (const each of open) {
-          const message = `<${each.name}> is not ended before </${name}> in line ${place.at.line}`;
-          fail(each, message, `write <${each.name} .../>, or </${each.name}> after what it holds`);
+          const message = `<${each.name}> is not closed before </${name}> on line ${place.at.line}`;
+          fail(each, message, `write <${each.name} .../>, or add </${each.name}> after its content`);
         }
       stack.length = outer;
       return;
     }
     const top = stack.at(-1);
-    const isMisspelt = top !== undefined && name.length > SHORT && nearest(name, [top.name]) !== undefined;
-    const before = isMisspelt
+    const isMisspelled = top !== undefined && name.length > SHORT && nearest(name, [top.name]) !== undefined;
+    const before = isMisspelled
       ? undefined
-      : top?.children.findLast((child) => child.name === name && endedThemselves.has(child));
+      : top?.children.findLast((child) => child.name === name && selfClosing.has(child));
     if (before !== undefined) {
-      const message = `<${name} .../> has ended itself, and </${name}> in line ${place.at.line} ends it again`;
+      const message = `<${name} .../> is self-closing, but </${name}> on line ${place.at.line} closes it again`;
       fail(before, message, `remove the / here, or </${name}> there`);
     } else if (top === undefined || isEndOf(top.name, end))
-      fail(place, `</${name}> ends nothing`, 'remove it');
+      fail(place, `</${name}> has no matching start tag`, 'remove it');
     else {
-      fail(place, `</${name}> does not end <${top.name}> of line ${top.at.line}`, `write </${top.name}>`);
+      fail(place, `</${name}> does not match <${top.name}> on line ${top.at.line}`, `write </${top.name}>`);
       stack.pop();
     }
   }
 
-  /** Reports `<rm>` in the place of `</rm>`. */
+  /** Reports `<rm>` where `</rm>` was intended. */
   function failStart(open: readonly XmlElement[]): boolean {
     const [outer, inner] = open.slice(-2);
     if (inner === undefined || outer?.name !== inner.name) return false;
     if (inner.attributes.size + inner.children.length > 0) return false;
     fail(
       inner,
-      `<${inner.name}> begins inside of the one from line ${outer.at.line}`,
+      `<${inner.name}> is opened again inside the one on line ${outer.at.line}`,
       `write </${inner.name}>`,
     );
     return true;
@@ -112,14 +112,15 @@ export function createTagStack(
 
   function refuseSecond(first: XmlElement, second: XmlElement): void {
     const { name } = first;
-    if (endedThemselves.has(first)) {
-      const message = `<${name} .../> has ended itself, and more follows in line ${second.at.line}`;
-      fail(first, message, `remove the / here, and write </${name}> at the end`);
-    } else fail(second, `a second element begins after the end of <${name}>`, 'all goes into one <cluster>');
+    if (selfClosing.has(first)) {
+      const message = `<${name} .../> is self-closing, but more elements follow on line ${second.at.line}`;
+      fail(first, message, `remove the / here, and add </${name}> at the end`);
+    } else
+      fail(second, `unexpected element after the end of <${name}>`, 'put all elements inside one <cluster>');
     lost = true;
   }
 
-  /** Whether the end tag of `name` comes next: then the one before was one too many. */
+  /** Whether the end tag of `name` comes next, which means that the previous end tag was superfluous. */
   function isEndOf(name: string, from: number): boolean {
     return /^\s*<\/([^\s>]*)/.exec(text.slice(from, from + LONGEST_GAP))?.[1] === name;
   }
@@ -135,21 +136,21 @@ export function createTagStack(
       const valueIndex = quoted ? text.lastIndexOf(quote, end - 2) + 1 : end - 1 - value.length;
       const nameIndex = text.lastIndexOf(name, valueIndex - 1 - name.length);
       const found = { name, value, at: locate(valueIndex), nameAt: locate(Math.max(nameIndex, 0)) };
-      // The decoder writes this character for bytes that are no UTF-8.
+      // The decoder substitutes this character for bytes that are not valid UTF-8.
       if (value.includes('\uFFFD') && current !== undefined && !lost) {
-        const message = `<${current.name}>: the value of ${name} is not UTF-8`;
-        const hint = 'iconv -f WINDOWS-1252 -t UTF-8 converts the file';
+        const message = `<${current.name}>: the value of ${name} is not valid UTF-8`;
+        const hint = 'convert the file with iconv -f WINDOWS-1252 -t UTF-8';
         problems.error({ at: found.at, path: current.path }, message, hint);
       }
       const odd = pastedInto(name, text.slice(valueIndex, end));
       if (odd !== undefined && current !== undefined) {
         const place = { at: locate(valueIndex + odd.index), path: current.path };
-        const message = `<${current.name}>: ${odd.words} stands in the value of ${name}`;
-        problems.warning(place, message, `was it pasted? What you type is ${odd.plain}`);
+        const message = `<${current.name}>: the value of ${name} contains ${odd.words}`;
+        problems.warning(place, message, `if it was pasted by mistake, replace it with ${odd.plain}`);
       }
       if (current?.attributes.has(name) === true) {
         const place = { at: found.nameAt, path: current.path };
-        problems.error(place, `<${current.name}>: attribute "${name}" is given twice`, 'keep one of them');
+        problems.error(place, `<${current.name}>: duplicate attribute "${name}"`, 'keep one of them');
       } else current?.attributes.set(name, found);
     },
     open() {
@@ -164,35 +165,35 @@ export function createTagStack(
       if (stack.length > XML_DEPTH_LIMIT && !lost) {
         fail(
           current,
-          `elements are nested more than ${XML_DEPTH_LIMIT} deep`,
-          'end each element before the next one begins: <x .../>',
+          `elements are nested more than ${XML_DEPTH_LIMIT} levels deep`,
+          'close each element before the next one starts: <x .../>',
         );
         lost = true;
       }
     },
     close(started, end) {
-      // The parser reports one end tag several times when it ends several elements.
+      // The parser reports an end tag once for each element that it closes.
       if (end === closedAt) return;
       closedAt = end;
       const endTag = text.slice(text.lastIndexOf('<', end - 1) + 2, end - 1).trim();
       const name = text[end - 2] === '/' ? started : endTag;
       if (stack.at(-1)?.name === name) {
         const element = stack.pop();
-        if (element !== undefined && text[end - 2] === '/') endedThemselves.add(element);
+        if (element !== undefined && text[end - 2] === '/') selfClosing.add(element);
       } else mismatch(name, end);
     },
-    text(words, end) {
-      // The parser hands out an end tag that it can't pair as text.
-      const stray = words.replace(/<\/[^>]*>/g, '').trim();
+    text(content, end) {
+      // The parser emits an unmatched end tag as text.
+      const stray = content.replace(/<\/[^>]*>/g, '').trim();
       if (stack.length === 0 || stray === '') return;
-      // In the file an entity is longer than what it stands for; further back there are other words.
-      const start = Math.max(0, end - LONGEST_ENTITY * words.length);
+      // Entities make the source longer than the parsed text. Limit the search, so that it cannot match earlier text.
+      const start = Math.max(0, end - LONGEST_ENTITY * content.length);
       const found = text.slice(start, end).lastIndexOf(stray.split('\n')[0] ?? '');
       const index = found === -1 ? end - 1 : start + found;
       problems.warning(
         { at: locate(index), path: path() },
         'text between elements is ignored',
-        stray.includes('>') ? 'is the < of a tag missing?' : 'is it a comment? <!-- text -->',
+        stray.includes('>') ? 'check for a tag with a missing <' : 'write comments as <!-- text -->',
       );
     },
     end() {
@@ -203,7 +204,7 @@ export function createTagStack(
       const missing = stack.map((element) => `</${element.name}>`).reverse();
       fail(
         { at: locate(text.length), path: path() },
-        `the file ends inside <${top.name}> of line ${top.at.line}`,
+        `the file ends inside <${top.name}>, which starts on line ${top.at.line}`,
         `expected ${missing.join('')}`,
       );
     },

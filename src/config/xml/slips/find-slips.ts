@@ -1,7 +1,7 @@
 /**
- * Finds the slips that people make in XML, each at its own place and with its cause. The parser can't: it notices a
- * missing quote, or a comment without end, where nothing fits any more. Only for texts that it refused; takes time in
- * proportion to them.
+ * Finds common XML syntax errors and reports each at its real position, with its cause. The parser cannot do this,
+ * because it notices a missing quote or an unterminated comment only much later. This module runs only on text that the
+ * parser rejected, and takes linear time.
  */
 import { readComment } from './comment.ts';
 import { createNotes, hidden, MOST_SLIPS, type Notes, type Slips } from './notes.ts';
@@ -13,40 +13,40 @@ const NAME = /[A-Za-z_:\u0080-\uFFFF][^\s<>"'=/&]*/y;
 const END_TAG = new RegExp(`</([${ODD_BLANKS} \\t]*)([^\\s<>"'=/&]*)[^<>]*(>?)`, 'y');
 const DECLARATION =
   /^<\?xml\s+version\s*=\s*(["'])1\.\d\1(\s+encoding\s*=\s*(["'])[A-Za-z][\w.-]*\3)?(\s+standalone\s*=\s*(["'])(yes|no)\5)?\s*\?>$/;
-/** Each character fits one way only: a bracket that never closes must not be tried in every combination of comments. */
+/** Each character can match in only one way, so that an unclosed bracket cannot cause exponential backtracking. */
 const DOCTYPE =
   /<!DOCTYPE(?:[^[\]<>"']|"[^"]*"|'[^']*'|\[(?:<!--(?:(?!-->)[\s\S])*-->|[^\]"'<]|<(?!!--)|"[^"]*"|'[^']*')*\])*>/iy;
-/** Beginning of a merge conflict, as git and others mark it. */
+/** The merge conflict marker of git and other tools. */
 const CONFLICT = '<<<<<<<';
 const DASHES = new RegExp(`<[ !]*[-${ODD_DASHES}]`, 'y');
 
-/** `paired`: assume that each tag has its end once the slips are mended, so that text between tags is no broken tag. */
+/** With `paired`, assumes that all tags are paired after the repairs, so that text between tags is not a broken tag. */
 export function findSlips(text: string, paired: boolean, lineOf: (index: number) => number): Slips {
   const { notes, result } = createNotes(text, lineOf);
   let at: number | undefined = 0;
   while (at !== undefined) {
     const open: number = text.indexOf('<', at);
-    readWords(notes, at, open === -1 ? text.length : open, paired);
+    readText(notes, at, open === -1 ? text.length : open, paired);
     if (notes.count() > MOST_SLIPS) notes.giveUp(at);
     at = open === -1 || notes.count() > MOST_SLIPS ? undefined : readMarkup(notes, open);
   }
   return result();
 }
 
-/** Reads markup; returns the index after it, undefined when that can't be found. */
+/** Returns the index after the markup, or undefined if its end is not found. */
 function readMarkup(notes: Notes, at: number): number | undefined {
   const { text } = notes;
   if (text.startsWith('<!--', at)) return readComment(notes, at);
   if (text.startsWith('<![CDATA[', at)) {
     const end = text.indexOf(']]>', at);
-    return end === -1 ? notes.stop(at, 'a <![CDATA[ never ends', 'it ends with ]]>') : end + 3;
+    return end === -1 ? notes.stop(at, 'unterminated <![CDATA[', 'end it with ]]>') : end + 3;
   }
   if (text[at + 1] === '?') return readInstruction(notes, at);
   if (text[at + 1] === '/') return readEndTag(notes, at);
   NAME.lastIndex = at + 1;
   const name = NAME.exec(text)?.[0];
   if (name !== undefined) return readStartTag(notes, at, at + 1 + name.length, name);
-  return readStrange(notes, at);
+  return readStrayBracket(notes, at);
 }
 
 function readInstruction(notes: Notes, at: number): number | undefined {
@@ -54,13 +54,13 @@ function readInstruction(notes: Notes, at: number): number | undefined {
   const end = text.indexOf('?>', at) + 2;
   const all = text.slice(at, end === 1 ? text.length : end);
   const name = /^<\?[\w:-]*/.exec(all)?.[0] ?? '<?';
-  if (end === 1 || /<(?!\?)/.test(all)) return notes.stop(at, `${name} never ends`, 'it ends with ?>');
+  if (end === 1 || /<(?!\?)/.test(all)) return notes.stop(at, `unterminated ${name}`, 'end it with ?>');
   if (name.toLowerCase() !== '<?xml') return end;
-  const only = 'write <?xml version="1.0" encoding="UTF-8"?>, or leave it out';
+  const only = 'use <?xml version="1.0" encoding="UTF-8"?>, or omit it';
   if (at > 0) {
-    const hint = /^\s*<\?xml\s/i.test(text) ? 'remove this one' : 'remove what stands before it';
-    notes.slip(at, '<?xml ...?> must be the very first thing in the file', hint);
-  } else if (!DECLARATION.test(all)) notes.slip(at, '<?xml ...?> is not written as it must be', only);
+    const hint = /^\s*<\?xml\s/i.test(text) ? 'remove this one' : 'remove everything before it';
+    notes.slip(at, '<?xml ...?> must be at the very start of the file', hint);
+  } else if (!DECLARATION.test(all)) notes.slip(at, 'malformed <?xml ...?> declaration', only);
   else return end;
   notes.blank(at, end);
   return end;
@@ -71,52 +71,53 @@ function readEndTag(notes: Notes, at: number): number | undefined {
   END_TAG.lastIndex = at;
   const [all = '', blanks = '', name = '', close] = END_TAG.exec(text) ?? [];
   if (name === '') return notes.stop(at, 'an end tag has no name', 'write </name>');
-  if (close !== '>') return notes.stop(at, `</${name} has no >`, `write </${name}>`);
+  if (close !== '>') return notes.stop(at, `missing > after </${name}`, `write </${name}>`);
   const end = at + all.length;
   if (blanks !== '') {
-    notes.slip(at, `a space stands between </ and ${name}`, `write </${name}>`);
+    notes.slip(at, `unexpected space between </ and ${name}`, `write </${name}>`);
     notes.blank(at, at + blanks.length);
     notes.patch(at + blanks.length, '<');
     notes.patch(at + blanks.length + 1, '/');
   }
   const rest = at + 2 + blanks.length + name.length;
   if (/[^ \t\r\n]/.test(text.slice(rest, end - 1)))
-    notes.slip(rest, `the end tag holds more than its name`, `write </${name}>`);
+    notes.slip(rest, `unexpected text after the name in an end tag`, `write </${name}>`);
   notes.blank(rest, end - 1);
   return end;
 }
 
-/** Reads a `<` that begins nothing. */
-function readStrange(notes: Notes, at: number): number | undefined {
+/** Handles a `<` that does not start valid markup. */
+function readStrayBracket(notes: Notes, at: number): number | undefined {
   const { text } = notes;
   if (text.startsWith(CONFLICT, at))
-    return notes.stop(at, 'the conflict of a merge was left here', 'keep one of its two sides');
+    return notes.stop(at, 'unresolved merge conflict', 'keep one side of the conflict');
   if (text[at + 1] === '\\') {
-    notes.slip(at + 1, 'a \\ stands after <', 'an end tag is </name>');
+    notes.slip(at + 1, 'unexpected \\ after <', 'write an end tag as </name>');
     notes.patch(at + 1, '/');
     return text.indexOf('>', at) + 1 || notes.giveUp(at);
   }
   DOCTYPE.lastIndex = at;
   const doctype = DOCTYPE.exec(text)?.[0];
   if (doctype !== undefined) return at + doctype.length;
-  if (/^<!DOCTYPE/i.test(text.slice(at, at + 9))) return notes.stop(at, '<!DOCTYPE never ends', 'remove it');
+  if (/^<!DOCTYPE/i.test(text.slice(at, at + 9)))
+    return notes.stop(at, 'unterminated <!DOCTYPE', 'remove it');
   DASHES.lastIndex = at;
   if (DASHES.test(text) || text[at + 1] === '!')
-    return notes.stop(at, 'this is no beginning of a comment', 'write <!-- with two plain dashes');
+    return notes.stop(at, 'malformed start of a comment', 'write <!-- with two plain dashes');
   const blanks = new RegExp(`^<([ \\t${ODD_BLANKS}]+)/?[A-Za-z_]`).exec(text.slice(at, at + 100))?.[1];
   if (blanks !== undefined) {
-    notes.slip(at, 'a space stands after <', 'write the name directly after it');
-    // The parser finds the tag where its name is: what was read here is read once more from there.
+    notes.slip(at, 'unexpected space after <', 'put the name directly after <');
+    // Move the `<` next to the name for the parser, and read the tag again from there.
     notes.blank(at, at + blanks.length);
     notes.patch(at + blanks.length, '<');
     return readShifted(notes, at + blanks.length);
   }
-  notes.slip(at, 'a < stands where no tag begins', 'write &lt; for it, or remove it');
+  notes.slip(at, 'unexpected < that does not start a tag', 'replace it with &lt;, or remove it');
   notes.patch(at, hidden('<'));
   return at + 1;
 }
 
-/** `at`: index of the blank before a name or a `/` that belongs to a `<` further before. */
+/** `at` is the index of the space before a name or `/` that belongs to an earlier `<`. */
 function readShifted(notes: Notes, at: number): number | undefined {
   if (notes.text[at + 1] === '/') {
     const end = notes.text.indexOf('>', at);
@@ -130,28 +131,26 @@ function readShifted(notes: Notes, at: number): number | undefined {
 const BLANK = new RegExp(`[${ODD_BLANKS}]`, 'g');
 const VALUE = '(?:"[^"]*"|\'[^\']*\')';
 const TAG = new RegExp(`(?<![^\\s>])(/?)([A-Za-z_][\\w:.-]*)(?:\\s+[\\w:.-]+\\s*=\\s*${VALUE})*\\s*(/?)>`);
-/** Longest start tag that is looked for. */
+/** The maximum length of a start tag to search for. */
 const LONGEST = 4_000;
 
-/**
- * Slips between tags: blanks of web pages, and tags that lack their `<`. `paired`: see findSlips.
- */
-function readWords(notes: Notes, from: number, to: number, paired: boolean): void {
-  const words = notes.text.slice(from, to);
-  for (const { index } of words.matchAll(BLANK)) notes.patch(from + index, ' ');
-  checkEntities(notes, from, words, 'between tags');
-  const cdata = words.indexOf(']]>');
+/** Checks the text between tags for Unicode spaces and tags that lack their `<`. For `paired`, see findSlips. */
+function readText(notes: Notes, from: number, to: number, paired: boolean): void {
+  const content = notes.text.slice(from, to);
+  for (const { index } of content.matchAll(BLANK)) notes.patch(from + index, ' ');
+  checkEntities(notes, from, content, 'between tags');
+  const cdata = content.indexOf(']]>');
   if (cdata !== -1) {
-    notes.slip(from + cdata, 'a ]]> ends nothing', 'remove it, or write <![CDATA[ where that begins');
+    notes.slip(from + cdata, 'unexpected ]]>', 'remove it, or add the matching <![CDATA[');
     notes.patch(from + cdata, ' ');
   }
-  const tag = TAG.exec(words.slice(0, LONGEST));
+  const tag = TAG.exec(content.slice(0, LONGEST));
   if (tag === null) return;
   const [, slash = '', name = '', ends] = tag;
   const at = from + tag.index;
-  // A tag that ends itself is ignored as any text is, with a warning: the file is good without it.
+  // A self-closing tag is ignored with a warning like any other text, because the file is valid without it.
   if (paired || ends === '/') return;
-  notes.slip(at, `a < is missing before ${slash}${name}`, `write <${slash}${name}`);
+  notes.slip(at, `missing < before ${slash}${name}`, `write <${slash}${name}`);
   if (/[ \t]/.test(notes.text[at - 1] ?? '')) notes.patch(at - 1, '<');
   else notes.giveUp(at);
 }

@@ -1,6 +1,6 @@
-/** Slips found in a text that is not well-formed, and a mended text that the parser can go on with. */
+/** Collects the syntax errors in a malformed text, and builds a repaired text that the parser can read. */
 
-/** Most slips that are reported. */
+/** The maximum number of syntax errors to report. */
 export const MOST_SLIPS = 20_000;
 
 export interface Slip {
@@ -11,42 +11,42 @@ export interface Slip {
 }
 
 export interface Slips {
-  /** Slips in the order of the text. */
+  /** Syntax errors in text order. */
   readonly found: readonly Slip[];
-  /** The mended text: as long as the given one, with what the parser would stumble over replaced. */
+  /** The repaired text. It has the same length as the input, with the offending characters replaced. */
   readonly text: string;
-  /** Index from which nothing can be told apart. */
+  /** The index from which the text cannot be parsed. */
   readonly end: number | undefined;
 }
 
 /**
- * No message holds anything of a value: it may be a password. With a quote missing, that goes for names, too, so only
- * names that stand before the slip are shown.
+ * Messages never quote a value, because it may be a password. After a missing quote, a name may also be part of a
+ * value, so only names that precede the error are shown.
  */
 export interface Notes {
   readonly text: string;
   slip(index: number, message: string, hint?: string): void;
-  /** Makes the parser read that character there. */
+  /** Replaces the character at `index` in the repaired text. */
   patch(index: number, character: string): void;
-  /** Makes the parser pass over that part. */
+  /** Replaces the range with spaces in the repaired text. */
   blank(from: number, to: number): void;
-  /** Reports an error after which nothing can be told apart. */
+  /** Reports an unrecoverable error. */
   stop(index: number, message: string, hint?: string): undefined;
-  /** As `stop`, for a slip that is reported already. */
+  /** Like `stop`, for an error that has already been reported. */
   giveUp(index: number): undefined;
   readonly lineOf: (index: number) => number;
-  /** Number of slips up to now. */
+  /** The number of errors so far. */
   readonly count: () => number;
 }
 
-/** Characters of values that the parser would take for markup: it gets these instead. */
+/** Placeholders for characters in values that the parser would treat as markup. */
 const HIDDEN: ReadonlyMap<string, string> = new Map([
   ['&', '\uE000'],
   ['<', '\uE001'],
 ]);
 const SHOWN = new Map([...HIDDEN].map(([plain, hidden]) => [hidden, plain]));
 
-/** A markup character as one of a value. */
+/** Returns the placeholder for a markup character inside a value. */
 export function hidden(character: string): string {
   return HIDDEN.get(character) ?? ' ';
 }

@@ -1,11 +1,11 @@
-/** Characters that word processors, web pages and mail put in place of those of the keyboard. */
+/** Unicode characters that editors, web pages and mail clients substitute for ASCII ones. */
 
 interface Odd {
   readonly name: string;
   readonly plain: string;
 }
 
-const BLANK = { name: 'a blank that is none to XML', plain: ' ' };
+const BLANK = { name: 'a Unicode space', plain: ' ' };
 const INVISIBLE = { name: 'an invisible character', plain: ' ' };
 const QUOTE = { name: 'a curly quote', plain: '"' };
 const DASH = { name: 'a long dash', plain: '-' };
@@ -48,10 +48,10 @@ export function oddCharacter(character: string | undefined): NamedOdd | undefine
 }
 
 const PASTED = new RegExp(`[${[...ODD.keys()].filter((character) => character > '\u007F').join('')}]`);
-/** Names of attributes whose values may be secret: nothing is reported about those. */
+/** Attributes whose values may be secret. Nothing is reported about their content. */
 const SECRET = /pass|secret|key|community|login|user/i;
 
-/** The first such character in a value; undefined for an entity, which somebody wrote on purpose. */
+/** Finds the first such character in a raw value. Entities are not matched, because they are intentional. */
 export function pastedInto(
   name: string,
   value: string,
@@ -59,5 +59,5 @@ export function pastedInto(
   const index = value.search(PASTED);
   const odd = index === -1 || SECRET.test(name) ? undefined : oddCharacter(value[index]);
   if (odd === undefined) return undefined;
-  return { index, words: odd.words, plain: odd.plain === ' ' ? 'a plain space, or nothing' : odd.plain };
+  return { index, words: odd.words, plain: odd.plain === ' ' ? 'a plain space, or remove it' : odd.plain };
 }
