@@ -1,4 +1,6 @@
-/** Identifies peers that must not be members now because they are being fenced, are recorded as off, or are excluded. */
+/**
+ * Identifies peers that must not be members now because they are being fenced, are recorded as off, or are excluded.
+ */
 
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';

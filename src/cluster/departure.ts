@@ -38,7 +38,9 @@ export interface Departure {
   leavers(): ReadonlySet<NodeId>;
   /** Members whose departure is postponed until it becomes possible. */
   wouldLeave(): ReadonlySet<NodeId>;
-  /** As coordinator, records the departure of leaving nodes that own nothing. Must be called when the ledger changes. */
+  /**
+   * As coordinator, records the departure of leaving nodes that own nothing. Must be called when the ledger changes.
+   */
   recordLeavers(): void;
 }
 

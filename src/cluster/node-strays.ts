@@ -1,4 +1,6 @@
-/** Keeps services from running on this node without Picket: systemd refuses manual starts, and a watch finds the rest. */
+/**
+ * Keeps services from running on this node without Picket: systemd refuses manual starts, and a watch finds the rest.
+ */
 import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';

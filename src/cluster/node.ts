@@ -98,8 +98,8 @@ export class Node implements ClusterControl {
   readonly leaveAtLast: Departure['leaveAtLast'] = (stays) => this.#parts.departure.leaveAtLast(stays);
 
   /**
-   * `systemctl restart picket`: notifies the peers, which then wait for this node instead of fencing it. Resolves when the
-   * daemon may call `stop` and exit. No new operation starts after this call.
+   * `systemctl restart picket`: notifies the peers, which then wait for this node instead of fencing it. Resolves when
+   * the daemon may call `stop` and exit. No new operation starts after this call.
    */
   readonly restarting = (): Promise<void> => this.#parts.membership.restarting();
 
@@ -268,8 +268,8 @@ export class Node implements ClusterControl {
 }
 
 /**
- * Probes every service before the node joins. An agent that hangs delays the join by at most half of initdead, because the
- * peers treat the node as lost after the full time. A service without a result is reported as possibly running.
+ * Probes every service before the node joins. An agent that hangs delays the join by at most half of initdead, because
+ * the peers treat the node as lost after the full time. A service without a result is reported as possibly running.
  */
 async function probeAll({ local, config, clock }: NodeParts): Promise<void> {
   const { services, heartbeat } = config();

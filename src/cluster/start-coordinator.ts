@@ -47,7 +47,9 @@ export function coordinate(
   const confirmed = (): Promise<void> | undefined => membership.stallCheck.confirmed();
   const commands = confirmedCommands(ports.commands, confirmed);
   const fencerPorts = { ...ports, commands, confirmed, log, catalog };
-  /** Adds checks for a report that the target is off. They use the current ledger, as a fence can discredit a device. */
+  /**
+   * Adds checks for a report that the target is off. They use the current ledger, as a fence can discredit a device.
+   */
   const withEvidence = (request: FenceRequest): FenceRequest => ({
     ...request,
     liveness: parts.watches.liveness(request.target.id),

@@ -1,4 +1,6 @@
-/** The details panel of a service or node: the output of `picket why`, the eligible nodes, and the available actions. */
+/**
+ * The details panel of a service or node: the output of `picket why`, the eligible nodes, and the available actions.
+ */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';

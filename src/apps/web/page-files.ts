@@ -16,11 +16,11 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the files by URL path, such as `/page.css`. The page itself is `/`. Rejects with HostError. */
-export async function readPage(folder: string, files: Files): Promise<ReadonlyMap<string, PageFile>> {
+export async function readPage(directory: string, files: Files): Promise<ReadonlyMap<string, PageFile>> {
   const found = new Map<string, PageFile>();
-  for (const name of await files.list(folder)) {
+  for (const name of await files.list(directory)) {
     const type = TYPES[name.split('.').at(-1) ?? ''];
-    const data = type === undefined ? undefined : await files.read(`${folder}/${name}`);
+    const data = type === undefined ? undefined : await files.read(`${directory}/${name}`);
     if (type === undefined || data === undefined) continue;
     const tag = `"${createHash('sha256').update(data).digest('base64url').slice(0, 20)}"`;
     found.set(name === 'index.html' ? '/' : `/${name}`, { type, data, tag });

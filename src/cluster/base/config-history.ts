@@ -1,4 +1,6 @@
-/** config/history.json records who applied each version. The first release expects an array, so [0] holds the format. */
+/**
+ * config/history.json records who applied each version. The first release expects an array, so [0] holds the format.
+ */
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Later } from '#src/wire/stored.ts';

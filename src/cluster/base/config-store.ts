@@ -27,19 +27,19 @@ const KEPT = 20;
 const HISTORY = 'history.json';
 const ALTERNATIVE_REMEDY = 'or move the file away, which loses only the record of who applied each version';
 
-export function createConfigStore(files: Files, folder: string, log: Log): ConfigStore {
+export function createConfigStore(files: Files, directory: string, log: Log): ConfigStore {
   const nameOf = (version: number, digest: string): string => `${version}-${digest.slice(0, 32)}.xml`;
-  const pathOf = (version: number, digest: string): string => `${folder}/${nameOf(version, digest)}`;
+  const pathOf = (version: number, digest: string): string => `${directory}/${nameOf(version, digest)}`;
   /** The latest history update. Updates run one at a time. */
   let last: Promise<void> = Promise.resolve();
 
   async function nameWith(digest: string): Promise<string | undefined> {
-    const names = await files.list(folder);
+    const names = await files.list(directory);
     return names.find((name) => name.endsWith(`-${digest.slice(0, 32)}.xml`));
   }
 
   async function read(name: string): Promise<string | undefined> {
-    const bytes = await files.read(`${folder}/${name}`);
+    const bytes = await files.read(`${directory}/${name}`);
     return bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8');
   }
 
@@ -47,10 +47,10 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     try {
       const found = asHistory(await read(HISTORY));
       if (found.problem !== undefined)
-        log.warn({ file: `${folder}/${HISTORY}` }, `the configuration history is ${found.problem}`);
+        log.warn({ file: `${directory}/${HISTORY}` }, `the configuration history is ${found.problem}`);
       return found.entries;
     } catch (error) {
-      log.warn({ folder, error }, 'cannot read the configuration history');
+      log.warn({ folder: directory, error }, 'cannot read the configuration history');
       return [];
     }
   }
@@ -59,19 +59,21 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     const before = await readHistory();
     if (before[0]?.digest === entry.digest) return;
     const history = [entry, ...before].slice(0, KEPT);
-    await files.makeFolder(folder, 0o700);
-    await files.writeDurably(`${folder}/${HISTORY}`, Buffer.from(historyText(history)), 0o600);
+    await files.makeFolder(directory, 0o700);
+    await files.writeDurably(`${directory}/${HISTORY}`, Buffer.from(historyText(history)), 0o600);
     await forget(entry.version, new Set(history.map(({ version, digest }) => nameOf(version, digest))));
   }
 
-  /** Removes texts that the history does not list. The history may have been lost, so the newest fill its free slots. */
+  /**
+   * Removes texts that the history does not list. The history may have been lost, so the newest fill its free slots.
+   */
   async function forget(version: number, listed: ReadonlySet<string>): Promise<void> {
     const number = (name: string): number => Number.parseInt(name, 10);
     // A text with a higher version may be about to become active.
-    const others = (await files.list(folder))
+    const others = (await files.list(directory))
       .filter((name) => name.endsWith('.xml') && !listed.has(name) && number(name) < version)
       .toSorted((a, b) => number(b) - number(a));
-    for (const name of others.slice(KEPT - listed.size)) await files.remove(`${folder}/${name}`);
+    for (const name of others.slice(KEPT - listed.size)) await files.remove(`${directory}/${name}`);
   }
 
   return {
@@ -79,10 +81,10 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     async open() {
       const { later } = asHistory(await read(HISTORY));
       if (later !== undefined)
-        throw new LaterFormatError(`${folder}/${HISTORY}`, HISTORY_FORMAT, later, ALTERNATIVE_REMEDY);
+        throw new LaterFormatError(`${directory}/${HISTORY}`, HISTORY_FORMAT, later, ALTERNATIVE_REMEDY);
     },
     async put(version, digest, text) {
-      await files.makeFolder(folder, 0o700);
+      await files.makeFolder(directory, 0o700);
       const path = pathOf(version, digest);
       const existing = await read(nameOf(version, digest)).catch(() => undefined);
       if (existing !== text) await files.writeDurably(path, Buffer.from(text), 0o600);
@@ -100,7 +102,9 @@ export function createConfigStore(files: Files, folder: string, log: Log): Confi
     note(entry) {
       last = last
         .then(() => add(entry))
-        .catch((error: unknown) => log.warn({ folder, error }, 'cannot update the configuration history'));
+        .catch((error: unknown) =>
+          log.warn({ folder: directory, error }, 'cannot update the configuration history'),
+        );
       return last;
     },
     history: readHistory,

@@ -1,4 +1,6 @@
-/** Queries that any member answers locally, whether or not it is the coordinator. They are sent as forwarded commands. */
+/**
+ * Queries that any member answers locally, whether or not it is the coordinator. They are sent as forwarded commands.
+ */
 
 /** See fence-tests.ts. */
 export type FenceQuestion = 'fence-test-from-here' | 'who-are-you';

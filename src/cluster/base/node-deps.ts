@@ -41,7 +41,9 @@ export interface NodeDeps
   readonly restart?: () => void;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
-  /** Provides the initial cluster.xml and access to other versions. `config` is the initial one as the daemon uses it. */
+  /**
+   * Provides the initial cluster.xml and access to other versions. `config` is the initial one as the daemon uses it.
+   */
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */

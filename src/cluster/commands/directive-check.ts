@@ -8,7 +8,9 @@ import { serviceId } from '#src/config/no-service.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
-/** Returns a refusal during maintenance or a lock. A move or restart would stop a service that could not start again. */
+/**
+ * Returns a refusal during maintenance or a lock. A move or restart would stop a service that could not start again.
+ */
 export function directiveObjection(
   { directives }: Pick<Coordinator, 'directives'>,
   { verb }: ServiceCommand,

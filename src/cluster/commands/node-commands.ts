@@ -239,7 +239,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     );
   }
 
-  /** Objects if the node is powered on and its services would be taken over. Checked once, by the coordinator if any. */
+  /**
+   * Objects if the node is powered on and its services would be taken over. Checked once, by the coordinator if any.
+   */
   async function poweredObjection(
     node: NodeConfig,
     { althoughPowerIsOn }: ConfirmDownCommand,

@@ -114,7 +114,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     return `cannot reboot ${name}: it is not a member (${standing}: ${why})`;
   }
 
-  /** Records why a host was not rebooted. Its daemon may report this after a restart, so only the boot ID must match. */
+  /**
+   * Records why a host was not rebooted. Its daemon may report this after a restart, so only the boot ID must match.
+   */
   async function failed(
     { directives }: Coordinator,
     id: number,

@@ -46,8 +46,8 @@ export interface ConfigCoordinatorDeps
 
 export interface ConfigCoordinator {
   /**
-   * Checks whether the cluster has an active version, and continues any remaining work. Must be called once the services
-   * can be queried, and after every change.
+   * Checks whether the cluster has an active version, and continues any remaining work. Must be called once the
+   * services can be queried, and after every change.
    */
   look(): void;
   push(command: ConfigPushCommand): Promise<ConfigPushResult>;

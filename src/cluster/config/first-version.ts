@@ -39,7 +39,9 @@ interface MemberVersions {
   readonly look: ConfigLook;
 }
 
-/** Returns why no version can be applied, with the remedy. Undefined if one was selected or none can be selected now. */
+/**
+ * Returns why no version can be applied, with the remedy. Undefined if one was selected or none can be selected now.
+ */
 export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
   const all = await queryMembers(deps);
   if (all === undefined) return undefined;

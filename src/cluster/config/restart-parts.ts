@@ -24,7 +24,9 @@ export function restartObjections(running: ClusterConfig, next: ClusterConfig): 
   return objections;
 }
 
-/** Returns the version as used by a daemon that started with `running`, whose startup-only settings remain in effect. */
+/**
+ * Returns the version as used by a daemon that started with `running`, whose startup-only settings remain in effect.
+ */
 export function withRunning(next: ClusterConfig, running: ClusterConfig): ClusterConfig {
   const { noQuorumGrace, noQuorumPolicy } = next.quorum;
   const { watchdog: _, ...rest } = next;

@@ -151,7 +151,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return `${lost.map(nodeName).join(', ')} ${lost.length === 1 ? 'is' : 'are'} lost and not fenced yet`;
   }
 
-  /** Why moves are blocked: a member may already be dead, so a service that is stopped now may have nowhere to start. */
+  /**
+   * Why moves are blocked: a member may already be dead, so a service that is stopped now may have nowhere to start.
+   */
   function missed(): string | undefined {
     const longest = MISSED_KEEPALIVES * config().heartbeat.keepalive;
     const silent = [...members].find((id) => id !== self && silentFor(id) > longest);

@@ -22,7 +22,9 @@ export interface DrbdCall {
   /** When DRBD last asked, and when it was answered, in monotonic ms. */
   askedAt: Millis;
   answeredAt: Millis;
-  /** The peer's last fence at the time of the call, or in the next view with full history. Older fences prove nothing. */
+  /**
+   * The peer's last fence at the time of the call, or in the next view with full history. Older fences prove nothing.
+   */
   before: LastFence;
   /** Whether `before` comes from such a view. */
   beforeIsKnown: boolean;
@@ -43,7 +45,9 @@ export interface DrbdCall {
   poke: () => void;
 }
 
-/** Records the fences that preceded the call. Without a view, or alone after losing its ledger, a node may miss some. */
+/**
+ * Records the fences that preceded the call. Without a view, or alone after losing its ledger, a node may miss some.
+ */
 export function noteFences(
   call: DrbdCall,
   agreement: Parameters<typeof ledgerInForce>[0] & Pick<Agreement, 'activeView' | 'knowsPast'>,

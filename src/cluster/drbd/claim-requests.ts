@@ -1,4 +1,6 @@
-/** Claims to fence live members. They are sent to the coordinator, decided there, and executed by an authorized node. */
+/**
+ * Claims to fence live members. They are sent to the coordinator, decided there, and executed by an authorized node.
+ */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';

@@ -1,6 +1,6 @@
 /**
- * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as UpToDate
- * and is promoted without the fence-peer handler, even if an operator has since chosen the other copy.
+ * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as
+ * UpToDate and is promoted without the fence-peer handler, even if an operator has since chosen the other copy.
  */
 
 import type { ReplicaState } from '#src/agents/agent.ts';
@@ -32,7 +32,8 @@ export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyR
   if (state.connected && state.synchronized)
     return { boot, verified: true, supersedes: marksOf(peers, () => true) };
   const wasVerified = isVerified(copies);
-  // A copy that is UpToDate right after a boot continued alone earlier. This restores a mark that was lost or never stored.
+  // A copy that is UpToDate right after a boot continued alone earlier. This restores a mark that was lost or never
+  // stored.
   const isAhead = state.upToDate && !state.synchronized && (state.writable || !wasVerified);
   const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
@@ -45,7 +46,9 @@ export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyR
   };
 }
 
-/** This node's record after an operator has chosen its copy. The decision replaces all earlier ones that are known here. */
+/**
+ * This node's record after an operator has chosen its copy. The decision replaces all earlier ones that are known here.
+ */
 export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyRecord {
   return {
     boot,
@@ -115,7 +118,10 @@ function divergenceOf({ own, peers }: Copies, copy: Copy): Divergence | undefine
   return isSuperseded ? undefined : mark;
 }
 
-/** A chosen copy prevails over one that was only used alone. Two decisions cannot be ordered, because clocks may be wrong. */
+/**
+ * A chosen copy prevails over one that was only used alone. Two decisions cannot be ordered, because clocks may be
+ * wrong.
+ */
 function prevails(copies: Copies, copy: Copy, other: Copy): boolean {
   return isChosen(divergenceOf(copies, copy)) && !mayBeChosen(divergenceOf(copies, other));
 }

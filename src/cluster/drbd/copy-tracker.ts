@@ -1,4 +1,6 @@
-/** Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them. */
+/**
+ * Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them.
+ */
 
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';

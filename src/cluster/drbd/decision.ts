@@ -33,9 +33,9 @@ export interface DrbdFacts {
 
 export type DrbdDecision = {
   /**
-   * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other kinds
-   * wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives notice
-   * of a claim against the peer, and `claim` requests that the peer be fenced.
+   * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other
+   * kinds wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives
+   * notice of a claim against the peer, and `claim` requests that the peer be fenced.
    */
   readonly kind: 'fenced' | 'connected' | 'refuse' | 'wait' | 'look' | 'announce' | 'claim';
   /** The reason, phrased as the end of a sentence. */

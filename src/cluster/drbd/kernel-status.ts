@@ -2,7 +2,7 @@
 import type { Clock, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 
 export interface DrbdSight {
-  /** The resource's state, at most SEEN_MS old, or why it is unavailable. Undefined if the resource does not exist. */
+  /** The resource's state, at most CACHE_MS old, or why it is unavailable. Undefined if the resource does not exist. */
   of(resource: string): Promise<DrbdResource | { readonly problem: string } | undefined>;
   /** Invalidates the cache. Must be called after any change to DRBD. */
   forget(): void;

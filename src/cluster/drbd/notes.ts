@@ -32,8 +32,8 @@ const CALL_FILE = /^drbd-call-.*\.json$/;
 
 const FORMAT = 1;
 
-export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNotes {
-  const path = `${folder}/drbd.json`;
+export function createDrbdNotes(files: Files, directory: string, log: Log): DrbdNotes {
+  const path = `${directory}/drbd.json`;
   const reported = new Map<string, string>();
   const reportedHere = new Map<string, string>();
   let isRead = false;
@@ -58,11 +58,11 @@ export function createDrbdNotes(files: Files, folder: string, log: Log): DrbdNot
         log.warn({ file: path, format }, 'the DRBD state file has a newer format; ignoring unknown fields');
       for (const [key, proof] of Object.entries(own?.['told'] ?? {}))
         if (typeof proof === 'string') reported.set(key, proof);
-      const names = await files.list(folder).catch(() => []);
+      const names = await files.list(directory).catch(() => []);
       const left: unknown[] = [];
       for (const name of names.filter((one) => CALL_FILE.test(one))) {
-        left.push(await load(`${folder}/${name}`));
-        await files.remove(`${folder}/${name}`).catch(() => undefined);
+        left.push(await load(`${directory}/${name}`));
+        await files.remove(`${directory}/${name}`).catch(() => undefined);
       }
       isRead = true;
       const noted = Array.isArray(own?.['frozen']) ? (own['frozen'] as unknown[]) : [];

@@ -17,8 +17,8 @@ export interface DeviceWatch {
   /** Checks all devices now, and then every fence_check_interval. Must be called again after a reload. */
   start(): void;
   /**
-   * Checks the devices of a node that may need fencing soon, unless they were just checked. With `ahead`, this node would
-   * do the fencing, so it logs in now and keeps the sessions until the node is back.
+   * Checks the devices of a node that may need fencing soon, unless they were just checked. With `ahead`, this node
+   * would do the fencing, so it logs in now and keeps the sessions until the node is back.
    */
   checkNow(node: string, ahead: boolean): void;
   /**
@@ -100,8 +100,8 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
 
   /**
    * Whether the device reports off a second time while the node is alive. Services start elsewhere on the strength of
-   * "off", and some agents report it when they cannot read the device (fence_virsh without virsh, SNMP 2 with an unknown
-   * outlet). A node that still sends heartbeats one deadtime later was on.
+   * "off", and some agents report it when they cannot read the device (fence_virsh without virsh, SNMP 2 with an
+   * unknown outlet). A node that still sends heartbeats one deadtime later was on.
    */
   async function readsOffWhileAlive({ device, node }: Due, before: string): Promise<boolean> {
     await pause(clock, deps.config().heartbeat.deadtime);

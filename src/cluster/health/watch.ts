@@ -85,7 +85,9 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     return promise;
   }
 
-  /** Immediately reruns checks that fail on other nodes, because the local result decides whether services move here. */
+  /**
+   * Immediately reruns checks that fail on other nodes, because the local result decides whether services move here.
+   */
   function recheckFailingElsewhere(): void {
     const failing = new Set<string>();
     const { health, nodes } = deps.config();

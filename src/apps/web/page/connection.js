@@ -1,4 +1,6 @@
-/** The connection to picket-web. Opens a session with the link's token, streams updates, and reconnects automatically. */
+/**
+ * The connection to picket-web. Opens a session with the link's token, streams updates, and reconnects automatically.
+ */
 
 /** @import { Live, SessionView } from '../../../views/web/model.ts' */
 

@@ -7,7 +7,11 @@ import { draw, h } from './dom.js';
 /** Events of the failovers that were expanded, by failover ID. @type {Map<string, readonly EventView[]>} */
 const eventsByFailover = new Map();
 
-/** `areEarlier`: the latest is shown separately. @param {readonly FailoverView[]} failovers @param {boolean} areEarlier */
+/**
+ * `areEarlier`: the latest is shown separately.
+ * @param {readonly FailoverView[]} failovers
+ * @param {boolean} areEarlier
+ */
 export function failoversPart(failovers, areEarlier) {
   return h(
     'section',

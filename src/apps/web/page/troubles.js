@@ -41,7 +41,11 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
   );
 }
 
-/** Only the first clause is bold, which is easier to scan than three bold lines. @param {Words} words @param {Desk} desk */
+/**
+ * Only the first clause is bold, which is easier to scan than three bold lines.
+ * @param {Words} words
+ * @param {Desk} desk
+ */
 function whatPart([first = '', ...rest], desk) {
   if (typeof first !== 'string') return wordsPart([first, ...rest], desk);
   const end = first.search(/[;.] |$/);
