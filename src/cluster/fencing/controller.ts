@@ -4,8 +4,8 @@
  * The attempt is part of the view's ledger, so every member has stored it before the first command is sent to a device.
  * A result is valid only in the view that started the fence. When that view ends, its jobs and results are discarded.
  *
- * A target that returns is admitted only after every command sent to its devices has completed, because a late power-off
- * would hit a member.
+ * A target that returns is admitted only after every command sent to its devices has completed, because a late
+ * power-off would hit a member.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';

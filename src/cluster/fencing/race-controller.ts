@@ -94,12 +94,16 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     return untilTurn(pace(), place, sign !== undefined, elapsed(place));
   }
 
-  /** If this node did not feed its watchdog, the peer may have fenced early. Returns the time until that takes effect. */
+  /**
+   * If this node did not feed its watchdog, the peer may have fenced early. Returns the time until that takes effect.
+   */
   function delayAfterStall(): Millis {
     return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());
   }
 
-  /** Whether this node may fence early. It has fed its watchdog since before the query, so the peer cannot do so too. */
+  /**
+   * Whether this node may fence early. It has fed its watchdog since before the query, so the peer cannot do so too.
+   */
   function isUnopposed(): boolean {
     return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeShot() <= unopposedAt;
   }

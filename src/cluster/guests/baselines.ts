@@ -1,6 +1,6 @@
 /**
- * Remembers, across reboots, what this node last exchanged with the cluster for each guest. The baseline distinguishes a
- * local copy that is outdated from one that an operator has edited.
+ * Remembers, across reboots, what this node last exchanged with the cluster for each guest. The baseline distinguishes
+ * a local copy that is outdated from one that an operator has edited.
  */
 import type { Part } from '#src/cluster/ledger/guest-records.ts';
 import { parseJson } from '#src/host/json.ts';

@@ -1,6 +1,6 @@
 /**
- * The cluster's work around the operations of the `vm` agent. It records this daemon's starts for libvirt's hook, updates
- * a guest before it starts, and records the guest's state before it stops or moves.
+ * The cluster's work around the operations of the `vm` agent. It records this daemon's starts for libvirt's hook,
+ * updates a guest before it starts, and records the guest's state before it stops or moves.
  */
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -126,7 +126,8 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
       const began = clock.now();
       await notes.admit(name, 'start');
       try {
-        // If the guest is the only resource of its service, the coordinator has probed for it (services/order-runner.ts).
+        // If the guest is the only resource of its service, the coordinator has probed for it
+        // (services/order-runner.ts).
         const there = isAlone(operation) ? undefined : await deps.runsOn(name);
         const plan = there === undefined ? await planStart(operation) : `it ${runsThere(there)}`;
         if (typeof plan === 'string') return refused(plan);

@@ -1,7 +1,7 @@
 /**
  * Operator commands for the guests of the whole cluster. They list the guests in each member's libvirt, check which
- * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision that
- * belongs in the ledger.
+ * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision
+ * that belongs in the ledger.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';

@@ -12,7 +12,9 @@ import { findNewerImage, findSkippedBacking, type ImageToStart } from '#src/libv
 import type { Ledger } from '#src/membership/types.ts';
 import { supersededDisks } from './sync-rules.ts';
 
-/** Returns the definition file with the images that the guest has moved on to; undefined when the file is up to date. */
+/**
+ * Returns the definition file with the images that the guest has moved on to; undefined when the file is up to date.
+ */
 export function correctedFile(
   file: string,
   definition: string,

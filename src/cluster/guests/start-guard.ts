@@ -1,6 +1,6 @@
 /**
- * Decides whether a guest may start on this node. libvirt's hook (packaging/libvirt/picket) asks when anything other than
- * this daemon starts a guest. Any doubt leads to a refusal, because a manual start on the wrong host destroys the
+ * Decides whether a guest may start on this node. libvirt's hook (packaging/libvirt/picket) asks when anything other
+ * than this daemon starts a guest. Any doubt leads to a refusal, because a manual start on the wrong host destroys the
  * guest's disks.
  */
 

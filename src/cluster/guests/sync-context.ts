@@ -20,7 +20,9 @@ export interface SyncDeps {
   readonly emit: (event: EventFields) => void;
 }
 
-/** `poll` is the background check, `flush` records changes before the guest moves, and `start` precedes a start here. */
+/**
+ * `poll` is the background check, `flush` records changes before the guest moves, and `start` precedes a start here.
+ */
 export type Purpose = 'poll' | 'flush' | 'start';
 
 export interface SyncContext extends SyncDeps {

@@ -1,9 +1,9 @@
 /**
  * Decides which of two definitions of a guest is newer, and tracks the images that its disks use.
  *
- * The merge is three-way, between the local libvirt, the ledger's digest and the baseline (baselines.ts). libvirt reports
- * no event for a snapshot, so its files are polled. Snapshot metadata, UEFI variables and the TPM belong to the node that
- * ran the guest last.
+ * The merge is three-way, between the local libvirt, the ledger's digest and the baseline (baselines.ts). libvirt
+ * reports no event for a snapshot, so its files are polled. Snapshot metadata, UEFI variables and the TPM belong to the
+ * node that ran the guest last.
  */
 import type { GuestRecord, UsageRecord, UsedDisk } from '#src/cluster/ledger/guest-records.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';

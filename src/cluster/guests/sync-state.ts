@@ -1,6 +1,7 @@
 /**
- * Synchronizes the snapshot metadata and the firmware state of a guest. Both belong to the node that ran the guest last.
- * Other nodes get them only when the guest arrives, so that an operator cannot revert a snapshot of an image that is in use.
+ * Synchronizes the snapshot metadata and the firmware state of a guest. Both belong to the node that ran the guest
+ * last. Other nodes get them only when the guest arrives, so that an operator cannot revert a snapshot of an image that
+ * is in use.
  */
 
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -70,8 +71,8 @@ async function restoreSnapshots(
 }
 
 /**
- * Removes the snapshot metadata before a migration, because libvirt does not migrate a domain that has any. The node that
- * runs the guest afterwards restores it, even if this daemon dies in between. Returns the error, if any.
+ * Removes the snapshot metadata before a migration, because libvirt does not migrate a domain that has any. The node
+ * that runs the guest afterwards restores it, even if this daemon dies in between. Returns the error, if any.
  */
 export async function detachSnapshots(context: SyncContext): Promise<string | undefined> {
   const { guest, virsh } = context;
@@ -173,7 +174,9 @@ async function removeSnapshots(
   return undefined;
 }
 
-/** Defines the metadata, with the console passwords that the guest has on this host. Returns the first error, if any. */
+/**
+ * Defines the metadata, with the console passwords that the guest has on this host. Returns the first error, if any.
+ */
 async function defineSnapshots(
   virsh: Virsh,
   guest: string,

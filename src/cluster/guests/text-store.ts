@@ -1,6 +1,6 @@
 /**
- * Stores the definitions, snapshot metadata and firmware state of guests on every member. The ledger holds the digest of
- * the newest text. The texts are files named by their digest, and a member that lacks one fetches it from another.
+ * Stores the definitions, snapshot metadata and firmware state of guests on every member. The ledger holds the digest
+ * of the newest text. The texts are files named by their digest, and a member that lacks one fetches it from another.
  */
 import { guestRecord, PARTS, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Clock, Files, Log, Millis } from '#src/host/ports.ts';

@@ -83,7 +83,9 @@ export function inMaintenance(ledger: Ledger): boolean {
   return directive(ledger, MAINTENANCE) !== undefined;
 }
 
-/** Whether the service is frozen or in maintenance, so that it is not monitored, recovered, moved, started or stopped. */
+/**
+ * Whether the service is frozen or in maintenance, so that it is not monitored, recovered, moved, started or stopped.
+ */
 export function isUnmanaged(ledger: Ledger, service: string): boolean {
   return inMaintenance(ledger) || serviceEntry(ledger, service)?.frozen === true;
 }

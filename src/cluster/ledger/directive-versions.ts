@@ -15,7 +15,9 @@ export interface DirectiveVersions {
   readonly said: Counts;
   /** Directives up to this number are lifted. */
   readonly lifted: Counts;
-  /** The members of the view that made the last change, which took effect once all had stored it. Absent after a merge. */
+  /**
+   * The members of the view that made the last change, which took effect once all had stored it. Absent after a merge.
+   */
   readonly by?: readonly NodeId[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The history of each node's DRBD copies (`drbd:ID`). Only the node itself changes its record, so a merge of two ledgers
- * keeps the latest statement of every node. See drbd/copy-rules.ts.
+ * The history of each node's DRBD copies (`drbd:ID`). Only the node itself changes its record, so a merge of two
+ * ledgers keeps the latest statement of every node. See drbd/copy-rules.ts.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

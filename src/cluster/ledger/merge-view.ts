@@ -332,7 +332,8 @@ function applyReports(
   const reports = input.acceptances.flatMap((acceptance) => reportOf(acceptance, service, entry));
   const running = reports.filter((report) => report.state === 'running').map((report) => report.node);
   const events: ServiceEvent[] = [];
-  // Reports are taken at different times, and a migrating service may have left one node since. A probe of both decides.
+  // Reports are taken at different times, and a migrating service may have left one node since. A probe of both
+  // decides.
   const isPair = entry.state === 'migrating' && running.every((node) => mayRunOn(entry).includes(node));
   if (running.length > 1 && !isPair) {
     events.push({ type: 'conflict', nodes: running });

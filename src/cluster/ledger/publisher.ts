@@ -65,7 +65,9 @@ export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
   };
 }
 
-/** Encodes a fact as a report. The first release has no message for facts, so the key takes the place of a service ID. */
+/**
+ * Encodes a fact as a report. The first release has no message for facts, so the key takes the place of a service ID.
+ */
 export function factReport(epoch: Epoch, key: string, fact: unknown): Parameters<Tell>[0] {
   return { type: 'report', epoch, service: key, resource: '', reason: JSON.stringify(fact) };
 }

@@ -1,6 +1,7 @@
 /**
  * The timing rules by which a node feeds its watchdog. The ledger (`watchdog:ID`) holds them so that a majority can
- * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax them.
+ * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax
+ * them.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
@@ -19,7 +20,9 @@ export interface WatchdogTerms {
   readonly timeout: Millis;
   /** A node that owns anything feeds the watchdog only with a majority. See watchdog-policy.ts. */
   readonly strict: boolean;
-  /** The node's DRBD devices are up only under that rule, and it takes them down before it announces that it has left. */
+  /**
+   * The node's DRBD devices are up only under that rule, and it takes them down before it announces that it has left.
+   */
   readonly guardsDisks?: true;
 }
 

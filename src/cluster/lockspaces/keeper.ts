@@ -1,6 +1,6 @@
 /**
- * Manages the lockspaces of this node. It reports the kernel's lockspaces and pending joins and leaves to the coordinator,
- * and executes commands one at a time, accepting them only from the coordinator of the active view.
+ * Manages the lockspaces of this node. It reports the kernel's lockspaces and pending joins and leaves to the
+ * coordinator, and executes commands one at a time, accepting them only from the coordinator of the active view.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -68,7 +68,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   const events = new Map<string, LockspaceEvent>();
   /** Withdrawals that are not in the notes yet. */
   const unnoted = new Set<string>();
-  /** Lockspaces that the kernel may have started but the notes lack. It silently ignores a second start without a stop. */
+  /**
+   * Lockspaces that the kernel may have started but the notes lack. It silently ignores a second start without a stop.
+   */
   const halfStarted = new Set<string>();
   let notes: LockspaceNotes = NO_NOTES;
   /** Whether the earlier daemon's notes have been read, or the lock manager is known not to be Picket's. */
@@ -208,7 +210,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     return number > (notes.settled[lockspace] ?? 0);
   }
 
-  /** Handles a timed-out event. A leave needs no consent, as the node holds no locks. A withdrawal stays in the notes. */
+  /**
+   * Handles a timed-out event. A leave needs no consent, as the node holds no locks. A withdrawal stays in the notes.
+   */
   async function giveUp(event: LockspaceEvent): Promise<void> {
     const { lockspace, joins } = event;
     if (state === 'over' || events.get(lockspace) !== event || !isPending(event)) return;
@@ -228,8 +232,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   /**
-   * The next daemon repeats an answer that may have been lost, because a mount would otherwise wait forever. A duplicate
-   * answer also ends the next wait, which is harmless, because that is an unmount and needs no consent.
+   * The next daemon repeats an answer that may have been lost, because a mount would otherwise wait forever. A
+   * duplicate answer also ends the next wait, which is harmless, because that is an unmount and needs no consent.
    */
   async function answerKernel({ lockspace, how }: Answering): Promise<void> {
     await lockManager.settle(lockspace, how);
@@ -243,7 +247,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const replaying = new Set<string>();
     for (const name of found.keys()) if (await lockManager.replaysOnLeave(name)) replaying.add(name);
     return [...new Set([...found.keys(), ...withdrawn()])].flatMap((name): readonly Lockspace[] => {
-      // A withdrawal hides a new mount, since no journal is replayed for a member that is removed and added in one start.
+      // A withdrawal hides a new mount, since no journal is replayed for a member that is removed and added in one
+      // start.
       const phase = phaseOf(name);
       if (phase === 'joining' || phase === 'withdrawn')
         return [{ name, phase, round: undefined, members: [], stopped: false }];

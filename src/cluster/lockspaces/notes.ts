@@ -1,6 +1,7 @@
 /**
- * Records the lockspace configuration that this node has given its kernel, for the next daemon. Like the kernel's state,
- * the notes last for one boot. They are written so that a crash can cause an extra start, but never a missing one.
+ * Records the lockspace configuration that this node has given its kernel, for the next daemon. Like the kernel's
+ * state, the notes last for one boot. They are written so that a crash can cause an extra start, but never a missing
+ * one.
  */
 import { parseJson } from '#src/host/json.ts';
 import type { Files } from '#src/host/ports.ts';

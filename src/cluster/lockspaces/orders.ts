@@ -40,8 +40,8 @@ export interface LockspaceStart {
 export type LockspaceAnswer =
   | { readonly lockspaces: readonly Lockspace[] }
   /**
-   * Why the member cannot report or did not execute the command, in one line. `foreign` means that dlm_controld controls
-   * its lock manager, so Picket neither manages its lockspaces nor waits for them when the node leaves.
+   * Why the member cannot report or did not execute the command, in one line. `foreign` means that dlm_controld
+   * controls its lock manager, so Picket neither manages its lockspaces nor waits for them when the node leaves.
    */
   | { readonly problem: string; readonly foreign?: boolean };
 

@@ -2,9 +2,9 @@
  * Coordinates lockspace membership changes during one view. A lockspace is stopped on all nodes and then started with
  * the same member list everywhere. If an unreachable node may still have it, the change waits for that node's fence.
  *
- * Each kernel first learns which nodes are dead or have rebooted. Otherwise it would treat them as unmounted, skip their
- * journals, and lose their last writes. A helper process that outlives the daemon holds the lockspaces, so a daemon
- * restart stops nothing.
+ * Each kernel first learns which nodes are dead or have rebooted. Otherwise it would treat them as unmounted, skip
+ * their journals, and lose their last writes. A helper process that outlives the daemon holds the lockspaces, so a
+ * daemon restart stops nothing.
  */
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
@@ -35,7 +35,9 @@ export interface LockspaceRounds {
   underWay(): Promise<void> | undefined;
   /** Lockspaces as last seen. */
   known(): readonly LockspacePlan[];
-  /** Whether the node had a lockspace in its last reply. True before its first reply, and for nodes outside the view. */
+  /**
+   * Whether the node had a lockspace in its last reply. True before its first reply, and for nodes outside the view.
+   */
   has(node: NodeId): boolean;
   stop(): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Manages this node's watchdog. It is opened when the daemon starts and fed from the main loop while the node is healthy
- * (watchdog-policy.ts). It keeps running across daemon restarts, and stops only when the node has released everything.
+ * Manages this node's watchdog. It is opened when the daemon starts and fed from the main loop while the node is
+ * healthy (watchdog-policy.ts). It keeps running across daemon restarts, and stops only when the node has released
+ * everything.
  *
  * | state    | meaning                                            | transitions                                  |
  * | -------- | -------------------------------------------------- | -------------------------------------------- |
@@ -195,7 +196,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
   }
 
-  /** Records a gap in feeding that is long or may become long. An expired timer shows nothing, so the gap ends there. */
+  /**
+   * Records a gap in feeding that is long or may become long. An expired timer shows nothing, so the gap ends there.
+   */
   function noteUnfed(): void {
     const now = clock.now();
     if (isBmc && (state !== 'fed' || now - fedAt >= unfedLimit(deps.config().heartbeat)))
@@ -272,7 +275,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
       if (note === undefined && configured === undefined) return;
-      // A watchdog armed by an earlier daemon must be fed regardless of the current configuration, or it resets the node.
+      // A watchdog armed by an earlier daemon must be fed regardless of the current configuration, or it resets the
+      // node.
       settings = {
         device: note?.device ?? configured?.device ?? '',
         timeout: note?.timeout ?? configured?.timeout ?? 0,

@@ -7,7 +7,9 @@ import type { Files, Log } from '#src/host/ports.ts';
 export interface WatchdogNote
   extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
   readonly device: string;
-  /** Whether a majority has echoed this node since the last open. If so, one more open is allowed without a majority. */
+  /**
+   * Whether a majority has echoed this node since the last open. If so, one more open is allowed without a majority.
+   */
   readonly heard: boolean;
 }
 

@@ -14,7 +14,9 @@ export interface FeedingInput {
   readonly now: Millis;
   /** deadtime + no_quorum_grace. */
   readonly patience: Millis;
-  /** Whether a service may be running, a shared file system is mounted, or a disk that must not outlast a fence is up. */
+  /**
+   * Whether a service may be running, a shared file system is mounted, or a disk that must not outlast a fence is up.
+   */
   readonly owns: boolean;
   /** Whether feeding requires a majority. False if no node relies on the watchdog and the policy keeps services. */
   readonly strict: boolean;

@@ -1,12 +1,15 @@
 /**
  * Manages the services on the coordinator during one view. It steps their state machines, stores each step on all
- * members, sends the resulting commands (order-runner.ts), and places (placement.ts) and moves (relocation.ts) services.
+ * members, sends the resulting commands (order-runner.ts), and places (placement.ts) and moves (relocation.ts)
+ * services.
  *
  * A command is sent only after all members have stored its entry, and its reply is accepted only while it is the latest
- * command for that service. This state ends with the view. The next coordinator resumes from the ledger and the reports.
+ * command for that service. This state ends with the view. The next coordinator resumes from the ledger and the
+ * reports.
  *
- * Two DRBD Primaries are detected, not remembered. After a migration, the node without the guest still uses the disk and
- * may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a crash.
+ * Two DRBD Primaries are detected, not remembered. After a migration, the node without the guest still uses the disk
+ * and may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a
+ * crash.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -191,7 +194,9 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     return result;
   }
 
-  /** Any event for a guest in `error` may mean that it runs twice. This does not wait for the ledger, nor for a thaw. */
+  /**
+   * Any event for a guest in `error` may mean that it runs twice. This does not wait for the ledger, nor for a thaw.
+   */
   function haltSecondCopies(id: string, { state, owner }: ServiceEntry): void {
     if (state !== 'error' || halting.has(id) || !is(id, deps.canMoveExternally)) return;
     halting.add(id);

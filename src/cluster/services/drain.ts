@@ -1,7 +1,7 @@
 /**
  * Drains nodes in standby, on the coordinator. Services move to other nodes, live if possible, and at most max_parallel
- * at a time. Unless the operator asked to stop them, services that no other node can take stay, and so do the node's own
- * instances, because the other nodes still use what they provide (such as a mirrored disk).
+ * at a time. Unless the operator asked to stop them, services that no other node can take stay, and so do the node's
+ * own instances, because the other nodes still use what they provide (such as a mirrored disk).
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -136,7 +136,7 @@ export function createDrain(deps: DrainDeps): Drain {
       if ([...moves.values()].filter((from) => from === node).length >= deps.config().maxParallel) return;
       const plan = planFor(service, node, standby);
       if (plan.kind !== 'move') continue;
-      // Services in the same keep-together group move with it.
+      // Services in the same keep_together group move with it.
       const group = [service.id, ...services.companions(service.id)];
       services.move(service.id, { why: `${name} is in standby`, must: standby.stop === true });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);

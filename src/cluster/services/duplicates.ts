@@ -1,6 +1,6 @@
 /**
- * Pauses all but one copy of a guest that runs on several nodes, because every write of a second copy damages the disks.
- * A paused copy keeps its memory, so the operator can still choose which one survives.
+ * Pauses all but one copy of a guest that runs on several nodes, because every write of a second copy damages the
+ * disks. A paused copy keeps its memory, so the operator can still choose which one survives.
  */
 import type { NodeId } from '#src/membership/types.ts';
 import type { Perform } from './migration-runner.ts';

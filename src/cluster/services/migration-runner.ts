@@ -175,8 +175,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
 }
 
 /**
- * Resumes the guest on the target if the probe of its source proves the handover. A source that is merely stopped or fenced
- * proves nothing: it may have resumed and written to the disks after the target received the guest's memory.
+ * Resumes the guest on the target if the probe of its source proves the handover. A source that is merely stopped or
+ * fenced proves nothing: it may have resumed and written to the disks after the target received the guest's memory.
  */
 export async function acceptOnTarget(
   perform: Perform,

@@ -47,7 +47,9 @@ export interface OrderExecutor {
   follow(): void;
   /** Reports a failed monitor to the coordinator. */
   failed(service: string, resource: string, reason: string): void;
-  /** Whether this node is certain that it owns the service, and may therefore restart its resources without a command. */
+  /**
+   * Whether this node is certain that it owns the service, and may therefore restart its resources without a command.
+   */
   mayMend(service: string): boolean;
   /** Why this node cannot trust its own state enough to start anything. Undefined if it can. */
   doubts(): string | undefined;

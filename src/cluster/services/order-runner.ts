@@ -69,8 +69,8 @@ interface ExternalMovesDeps {
 }
 
 /**
- * How long a member is probed again if it cannot determine the guest's state. The limit keeps a hung libvirt on one node
- * from blocking the guests of all other nodes.
+ * How long a member is probed again if it cannot determine the guest's state. The limit keeps a hung libvirt on one
+ * node from blocking the guests of all other nodes.
  */
 const UNCLEAR_TIMEOUT_MS: Millis = 10_000;
 const PROBE_RETRY_MS: Millis = 500;
@@ -330,8 +330,8 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
 
 /**
  * Probes all other members for a guest before it is started. An operator may have moved it without Picket (`virsh
- * migrate`), in which case it is stopped on its node and the other members' reports predate the move. Returns the member
- * that runs the service, or undefined if there is none or `current` returns false. Never rejects.
+ * migrate`), in which case it is stopped on its node and the other members' reports predate the move. Returns the
+ * member that runs the service, or undefined if there is none or `current` returns false. Never rejects.
  */
 export async function findMovedExternally(
   { perform, members, clock }: ExternalMovesDeps,

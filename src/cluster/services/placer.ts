@@ -69,7 +69,7 @@ export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log
 export interface RankOptions {
   /** Node to avoid if any other can take the service. */
   readonly avoid?: NodeId | undefined;
-  /** Assume that the service's keep-together group moves with it, instead of pinning it to its node. */
+  /** Assume that the service's keep_together group moves with it, instead of pinning it to its node. */
   readonly withGroup?: boolean;
   /** Rank for a live migration, which also takes recent migration failures into account. */
   readonly live?: boolean;
@@ -146,7 +146,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return rank({ service, nodes, domains, entry, now: clock.wall(), avoid, way, around });
   }
 
-  /** Why the node cannot take the service itself, ignoring its keep-together group. Undefined if it can. */
+  /** Why the node cannot take the service itself, ignoring its keep_together group. Undefined if it can. */
   function refusal(service: ServiceConfig, node: PlacementNode): NodeRank | undefined {
     const around = (): Surroundings => ({
       objections: objections(relations(), service, node.id),
@@ -157,7 +157,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return only?.eligible === false ? only : undefined;
   }
 
-  /** The objections from services in the same keep-together group that run elsewhere and cannot move with it. */
+  /** The objections from services in the same keep_together group that run elsewhere and cannot move with it. */
   function groupObjections(service: ServiceConfig, node: PlacementNode): readonly Objection[] {
     return index()
       .together(service)
@@ -165,7 +165,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
         const entry = index().entry(other.id);
         if (entry === undefined || entry.owner === 0 || entry.owner === node.id) return [];
         const pinned = entry.frozen ? 'it is frozen' : frozenAbove(index(), other.id);
-        const about = `${other.id} (same keep-together group): `;
+        const about = `${other.id} (same keep_together group): `;
         if (pinned !== undefined) return [{ kind: 'together', words: about + pinned, passing: false }];
         const refused = refusal(other, node);
         if (refused === undefined) return [];

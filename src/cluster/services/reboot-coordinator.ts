@@ -1,6 +1,6 @@
 /**
- * Executes the `reboot:ID` directives on the coordinator. Once a node is drained, the directive is updated to instruct it
- * to reboot, unless that would cost quorum. Each wait has a timeout, after which the directive records the failure.
+ * Executes the `reboot:ID` directives on the coordinator. Once a node is drained, the directive is updated to instruct
+ * it to reboot, unless that would cost quorum. Each wait has a timeout, after which the directive records the failure.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';

@@ -53,7 +53,7 @@ export interface Relocation {
   /** The running services that move together with this one. */
   companions(service: string): readonly string[];
   /**
-   * Moves a running service and its keep-together group, live if possible. Returns false if no node can take it that
+   * Moves a running service and its keep_together group, live if possible. Returns false if no node can take it that
    * way. With `must`, the service is then stopped instead and waits for a node.
    */
   move(service: string, move: Move): boolean;
@@ -207,7 +207,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return grouped || isExclusive(service) || index().exclusive(node).length > 0;
   }
 
-  /** Resolves a conflict caused by a configuration change or a manual start, by moving the service that starts later. */
+  /**
+   * Resolves a conflict caused by a configuration change or a manual start, by moving the service that starts later.
+   */
   function resolveConflict(): boolean {
     for (const service of index().services.toSorted((a, b) => index().compare(b, a))) {
       const entry = index().entry(service.id);

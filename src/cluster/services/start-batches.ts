@@ -1,6 +1,7 @@
 /**
- * Batches the results of starts while many more are in progress. Each ledger change is stored in full and notifies every
- * part of the node. Doing that for each start of a takeover would take longer than the starts, which share the thread.
+ * Batches the results of starts while many more are in progress. Each ledger change is stored in full and notifies
+ * every part of the node. Doing that for each start of a takeover would take longer than the starts, which share the
+ * thread.
  */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
