@@ -1,4 +1,4 @@
-/** Text that proposes commands, together with the commands as data: the text prints what the data hold. */
+/** Text that suggests commands, together with those commands as data, so that the two cannot disagree. */
 import { commandLine, type Step } from './step.ts';
 
 export interface Advice {
@@ -8,7 +8,7 @@ export interface Advice {
 
 type Part = string | number | Step | Advice;
 
-/** ``advise`when it is off: ${step}; or ${others}` ``: steps are printed as typed, and kept. */
+/** A template tag that prints each step as a command line and collects it: ``advise`run: ${step}` ``. */
 export function advise(texts: readonly string[], ...parts: readonly Part[]): Advice {
   const last = texts.at(-1) ?? '';
   return {
@@ -17,12 +17,12 @@ export function advise(texts: readonly string[], ...parts: readonly Part[]): Adv
   };
 }
 
-/** Joins all advice that has a text. */
-export function joined(all: readonly Advice[], between: string): Advice {
-  const saying = all.filter(({ text }) => text !== '');
+/** Joins the advice whose text is not empty. */
+export function joined(all: readonly Advice[], separator: string): Advice {
+  const nonEmpty = all.filter(({ text }) => text !== '');
   return {
-    text: saying.map(({ text }) => text).join(between),
-    steps: saying.flatMap(({ steps }) => steps),
+    text: nonEmpty.map(({ text }) => text).join(separator),
+    steps: nonEmpty.flatMap(({ steps }) => steps),
   };
 }
 
@@ -32,7 +32,7 @@ export function alternatives(all: readonly Advice[]): Advice {
   return joined(all, ALTERNATIVE);
 }
 
-/** Advice as fields of a command's result. */
+/** Converts advice to the fields of a command result. */
 export function messageOf({ text, steps }: Advice): {
   readonly message: string;
   readonly steps?: readonly Step[];

@@ -1,7 +1,7 @@
 /** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
 import type { Millis } from '#src/host/ports.ts';
-import { advise, alternatives } from './advise.ts';
-import type { Condition, Definition, Facts, TextFields, Wait } from './types.ts';
+import { type Advice, advise, alternatives, joined } from './advise.ts';
+import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';
 import { WAITS } from './waits.ts';
 import { WARNINGS } from './warnings.ts';
 
@@ -28,23 +28,42 @@ const PUBLISHED: readonly (keyof Facts)[] = [
 ];
 
 export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition {
-  const { render }: Definition = CATALOG[code];
-  const { summary, remedy = '', action, ends } = render(facts as never);
+  const { render, title, impact }: Definition = CATALOG[code];
+  const { remedies = [], action, ends, ...wording } = render(facts as never);
+  const known: Facts = { ...facts, ...(wording.cause && { cause: wording.cause }) };
+  const statement = `${title?.(known)}${known.cause ? `: ${known.cause}` : ''}${impact ? `; ${impact(known)}` : ''}`;
+  const summary = advise`${wording.summary ?? statement}`;
   const endings = ends
     ?.map((one) => (typeof one === 'string' ? advise`${one}` : one))
     .filter(({ text }) => text !== '');
-  const { text, steps } = advise`${summary}${remedy}`;
-  const known: Facts = facts;
+  const { text, steps } = joined([summary, capitalized(joined(remedies, '; or '))], '. ');
   const published = PUBLISHED.filter((name) => known[name] !== undefined && known[name] !== false);
   return {
     ...classify(code),
     ...Object.fromEntries(published.map((name) => [name, known[name]])),
     text,
-    ...(remedy !== '' && { summary: advise`${summary}`.text }),
+    ...(remedies.length > 0 && {
+      summary: summary.text,
+      ends: remedies.map((one): Ending => ({ ...one, manual: true })),
+    }),
     steps: [...steps, ...alternatives(endings ?? []).steps],
     ...(action && { action }),
     ...(endings && { ends: endings }),
   };
+}
+function capitalized({ text, steps }: Advice): Advice {
+  return { text: text.charAt(0).toUpperCase() + text.slice(1), steps };
+}
+export interface Outline {
+  readonly title: string;
+  readonly cause?: string | undefined;
+  readonly impact?: string | undefined;
+}
+/** The parts of a condition that `picket status` prints on separate lines. The condition must include its facts. */
+export function outline(one: Condition): Outline {
+  const definition: Definition | undefined = isCode(one.code) ? CATALOG[one.code] : undefined;
+  if (definition?.title === undefined) return { title: one.summary ?? one.text };
+  return { title: definition.title(one), cause: one.cause, impact: definition.impact?.(one) };
 }
 
 export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severity' | 'area'> {

@@ -1,7 +1,7 @@
-/** Picket's own commands as steps. Whether one is right just now is known to the code that carries it out. */
+/** Picket's own commands as steps. The code that executes a command decides when to suggest it. */
 import type { Step, StepCondition } from './step.ts';
 
-/** A step without a condition, such as `picket('online', 'n2')`: nothing can go wrong, whoever types it and when. */
+/** A step that is always safe to run, such as `picket('online', 'n2')`. */
 export function picket(...args: readonly string[]): Step {
   return { command: ['picket', ...args] };
 }
@@ -10,12 +10,11 @@ export function confirmDown(node: string, ...options: readonly string[]): Step {
   return { ...picket('confirm-down', node, ...options), condition: { kind: 'node-is-off', node } };
 }
 
-/** Starts the daemon of a node. */
 export function startDaemon(node: string): Step {
   return { command: ['systemctl', 'start', 'picket'], on: node };
 }
 
-/** `picket disable` of a service that may still run somewhere. */
+/** `picket disable` for a service that may still be running on some nodes. */
 export function disableCleaned(
   service: string,
   nodes: readonly string[],

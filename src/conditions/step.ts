@@ -1,23 +1,23 @@
 /**
- * Steps: commands that Picket proposes, as data. The code that later accepts or refuses a command also makes the step that
- * proposes it, so that status, `picket explain`, the API and error messages agree, and the simulator's operator can type it.
+ * A step is a suggested command, as data. The code that accepts or refuses a command also creates the step that suggests
+ * it, so status, `picket explain`, the API and error messages agree, and the simulated operator can run it.
  */
 
 export interface Step {
-  /** Program and arguments as typed: `['picket', 'confirm-down', 'n2']`. */
+  /** The program and its arguments: `['picket', 'confirm-down', 'n2']`. */
   readonly command: readonly string[];
-  /** Name of the node on which to type it; absent where any member will do. */
+  /** The node on which to run the command; absent if any member will do. */
   readonly on?: string;
-  /** Condition that a person has to check first, as Picket can't see it; absent where nothing can go wrong. */
+  /** A precondition that Picket cannot verify, so the operator must; absent if the command is always safe. */
   readonly condition?: StepCondition;
 }
 
 export type StepCondition =
-  /** The node has no power, and stays off. */
+  /** The node is powered off and stays off. */
   | { readonly kind: 'node-is-off'; readonly node: string }
-  /** Nothing of the service runs on any of these nodes. */
+  /** No part of the service is running on any of these nodes. */
   | { readonly kind: 'service-is-stopped'; readonly service: string; readonly nodes: readonly string[] }
-  /** Something outside of Picket is repaired; in words that follow `when`. */
+  /** Something outside Picket has been repaired. `what` is a clause that follows "when". */
   | { readonly kind: 'repaired'; readonly what: string };
 
 /** A command to run on a particular node. */
@@ -29,23 +29,25 @@ export function whenRepaired(what: string, step: Step): Step {
   return { ...step, condition: { kind: 'repaired', what } };
 }
 
-/** What a person has to see to before the command is right: `when you have made sure that n2 is off`. */
+/** Describes a precondition: `when you have verified that n2 is powered off`. */
 export function conditionText(condition: StepCondition): string {
   switch (condition.kind) {
     case 'node-is-off':
-      return `when you have made sure that ${condition.node} is off`;
+      return `when you have verified that ${condition.node} is powered off`;
     case 'service-is-stopped':
-      return `when you have made sure that nothing of ${condition.service} runs on ${condition.nodes.join(' or ')}`;
+      return `when you have verified that no part of ${condition.service} is running on ${condition.nodes.join(' or ')}`;
     case 'repaired':
       return `when ${condition.what}`;
   }
 }
 
-/** The command line, each argument quoted where a shell needs it. */
+/** The command line, with shell quoting where an argument needs it. */
 export function commandLine({ command }: Pick<Step, 'command'>): string {
-  return command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(' ');
+  return command
+    .map((argument) => (/^[\w@%+=:,./-]+$/.test(argument) ? argument : quoted(argument)))
+    .join(' ');
 }
 
-function quoted(word: string): string {
-  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
+function quoted(argument: string): string {
+  return `'${argument.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -25,7 +25,7 @@ export interface Facts {
   readonly node?: string | undefined;
   /** Other nodes that are involved or waited for. */
   readonly nodes?: readonly string[] | undefined;
-  /** Those of the nodes that are outside the view but still send heartbeats. */
+  /** The nodes that are outside the view but still send heartbeats. */
   readonly alive?: readonly string[] | undefined;
   readonly service?: string | undefined;
   readonly resource?: string | undefined;
@@ -57,7 +57,7 @@ export interface Condition extends Facts {
   readonly steps: readonly Step[];
   /** The command to run first, if that is not one of `steps`. */
   readonly action?: Step;
-  /** The alternative ways in which a wait ends; absent for a warning. */
+  /** The alternative ways in which a wait ends, or the remedies of a warning. */
   readonly ends?: readonly Ending[];
   /** The member that published the warning; absent if the answering node detected it. */
   readonly reportedBy?: string;
@@ -68,7 +68,7 @@ export interface Ending extends Advice {
   readonly manual?: true;
 }
 
-/** What `picket why` needs to know about the reason for which a service needs a node. Empty if the text is shown as it is. */
+/** The reason why a service needs a node, in the form that `picket why` uses. Empty if the text is shown unchanged. */
 export interface Cause {
   /** The service has never been started. */
   readonly initial?: true;
@@ -85,15 +85,24 @@ export interface Definition {
   readonly area: Area;
   /** One sentence for the reference. */
   readonly meaning: string;
+  /**
+   * The one-line summary in `picket status`, which prints the cause and the impact on lines of their own. The client
+   * calls `title` and `impact`, so they can only use the facts in the status JSON.
+   */
+  readonly title?: (facts: Facts) => string;
+  readonly impact?: (facts: Facts) => string;
   readonly render: (facts: never) => Wording;
 }
 
 export interface Wording {
-  readonly summary: string | Advice;
-  /** Appended to the summary, so it starts with its own punctuation. */
-  readonly remedy?: Advice;
+  /** The complete statement, for a code without a `title`. */
+  readonly summary?: string | Advice;
+  /** Replaces the fact `cause`, for a code with a `title`. */
+  readonly cause?: string;
+  /** The alternative remedies of a warning, as lowercase instructions. */
+  readonly remedies?: readonly Advice[];
   readonly action?: Step;
-  /** Empty alternatives are dropped. */
+  /** Clauses that follow "until", or instructions that are marked `manual`. Empty alternatives are dropped. */
   readonly ends?: readonly (string | Ending)[];
 }
 

@@ -1,8 +1,8 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
-import { picket } from './picket.ts';
 import { correctFile, makeRoom, toRun } from './remedies.ts';
-import { run, type Step } from './step.ts';
+import { correctFile, makeRoom, toRun } from './remedies.ts';
+import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 import type { Definition, Ending, Named, Wording } from './types.ts';
 import { by, firstOf, times } from './words.ts';
 
@@ -20,7 +20,7 @@ export interface LostNode {
   /** The node that runs the fence; undefined before one is recorded. */
   readonly fencer: string | undefined;
   readonly hasServices: boolean;
-  /** What this node observes of the lost one. */
+  /** What this node observes about the lost node. */
   readonly signs: readonly string[];
   /** The remedy if no link of this node works; otherwise empty. */
   readonly ownLinks: Advice;
@@ -31,8 +31,10 @@ export const WAITS = {
   'view.missing-nodes': {
     area: 'daemon',
     meaning: 'After startup, the node waits for its peers before it starts services.',
-    render: ({ nodes, signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
-      summary: [`waiting for ${nodes.join(', ')} before anything is started`, ...signs].join('; '),
+    title: ({ nodes = [] }) => `waiting for ${nodes.join(', ')} to join`,
+    impact: () => 'no services are started',
+    render: ({ signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
+      cause: signs.join('; '),
       ends,
     }),
   },
@@ -42,11 +44,11 @@ export const WAITS = {
     meaning: 'The node is joining an existing view.',
     render({ nodes, isSlow }: Nodes & { isSlow: boolean }) {
       const [holder = ''] = nodes;
-      const slow = advise`; if it was fencing this node, also once that is over. ${holder} says what it waits for, there: ${run(holder, 'picket', 'status')}`;
+      const slow = advise`. A fence of this node that is in progress must finish first. For details, run on ${holder}: ${run(holder, 'picket', 'status')}`;
       return {
-        summary: `joining the view of ${nodes.join(', ')}`,
+        summary: `joining the cluster with ${nodes.join(', ')}`,
         ends: [
-          advise`it admits this node once both hear each other and this node has told what it runs${isSlow ? slow : ''}`,
+          advise`heartbeats pass in both directions and this node has reported its running services${isSlow ? slow : ''}`,
         ],
       };
     },
@@ -56,28 +58,27 @@ export const WAITS = {
     area: 'daemon',
     meaning: 'The nodes are agreeing on a new view.',
     render: (_: object) => ({
-      summary: 'agreeing on a view',
-      ends: ['all nodes that are up have stored it'],
+      summary: 'the nodes are agreeing on a new view',
+      ends: ['all running nodes have stored the view'],
     }),
   },
   'view.unconfirmed': {
     severity: 'info',
     area: 'daemon',
     meaning: 'After a long stall, the node waits for its peers to confirm the view.',
-    render: (_: object) => ({
-      summary:
-        'this node stood still for longer than deadtime: it carries out nothing before its view is confirmed',
-      ends: ['the other members confirm the view, or it is given up'],
-    }),
+    title: () => 'this node stalled for longer than deadtime',
+    impact: () => 'it executes no commands until its view is confirmed',
+    render: (_: object) => ({ ends: ['the other members confirm the view, or this node abandons it'] }),
   },
   'daemon.held': {
     severity: 'info',
     area: 'daemon',
     meaning: 'A node is restarting its daemon while its services keep running.',
+    title: ({ node }) => `${node} is restarting its daemon`,
+    impact: () => 'its services keep running',
     render: ({ node }: Named<'node'>) => ({
-      summary: `${node} restarts its daemon; what runs there goes on`,
       ends: [
-        advise`${node} is back; without it in time it counts as lost and is fenced. Why it does not come, on ${node}: ${run(node, 'journalctl', '-u', 'picket')}`,
+        advise`${node} rejoins. If it misses the deadline, it is treated as lost and fenced. To see its log, run on ${node}: ${run(node, 'journalctl', '-u', 'picket')}`,
       ],
     }),
   },
@@ -86,93 +87,100 @@ export const WAITS = {
     area: 'daemon',
     meaning: 'A leaving node is handing over its services.',
     render: ({ subject, ids }: Leaver & { ids: readonly string[] }) => ({
-      summary: `${subject} is leaving: waits for ${ids.join(', ')}`,
-      ends: ['nothing runs there any more'],
+      summary: `${subject} is leaving the cluster and is waiting for ${ids.join(', ')}`,
+      ends: [`no services are running on ${subject}`],
     }),
   },
   'leave.postponed': {
     area: 'daemon',
     meaning: 'A node cannot leave yet and keeps trying.',
     render: ({ subject, cause }: Leaver & Named<'cause'>) => ({
-      summary: `${subject} is to leave${cause === '' ? '' : `: ${cause}`}`,
-      ends: ['it has left'],
+      summary: `${subject} is waiting to leave the cluster${cause === '' ? '' : `: ${cause}`}`,
+      ends: [`${subject} has left`],
     }),
   },
   'leave.blocked': {
     area: 'services',
     meaning: 'A service prevents a node from leaving.',
     render: ({ subject, id, cause, end }: Leaver & Named<'id' | 'cause'> & { end: Ending }) => ({
-      summary: `${subject} is to leave, but ${id} has to stay: ${cause}`,
+      summary: `${subject} cannot leave the cluster because ${id} cannot be moved: ${cause}`,
       ends: [end],
     }),
   },
   'fence.no-method': {
     area: 'fencing',
     meaning: 'A lost node has no fence method.',
+    title: ({ node }) => `${node} is lost and cannot be fenced`,
+    impact: failoverOnHold,
     render: (facts: LostNode) =>
-      lost(
-        facts,
-        `${facts.node} is lost and must be fenced before its services start elsewhere; it has no fence method`,
-        `${facts.node} is a member again`,
-      ),
+      lost(facts, `${facts.node} has no fence method in cluster.xml`, `${facts.node} rejoins`),
   },
   'fence.running': {
     area: 'fencing',
     meaning: 'A lost node is being fenced.',
-    render: (facts: LostNode) =>
-      fencing(facts, facts.fencer === undefined ? 'begins' : 'is under way', confirmsOff(facts)),
+    title: ({ node }) => `${node} is lost and is being fenced`,
+    impact: failoverOnHold,
+    render: (facts: LostNode) => lost(facts, '', confirmsOff(facts)),
   },
   'fence.delayed': {
     area: 'fencing',
     meaning: 'The fence of a lost node is delayed or held back.',
-    render: (facts: LostNode & Named<'cause'>) =>
-      fencing(facts, `waits: ${facts.cause}`, `it goes on, and ${confirmsOff(facts)}`),
+    title: ({ node }) => `${node} is lost, and fencing is delayed`,
+    impact: failoverOnHold,
+    render: (facts: LostNode & Named<'cause'>) => lost(facts, facts.cause, confirmsOff(facts)),
   },
   'fence.delegated': {
     area: 'fencing',
     meaning: 'Fencing failed on the coordinator, and another member is trying.',
+    title: ({ node }) => `${node} is lost, and the coordinator could not fence it`,
+    impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause' | 'helper'>) =>
-      fencing(facts, `failed there (${facts.cause}); now ${facts.helper} tries`, confirmsOff(facts)),
+      lost(facts, facts.cause, confirmsOff({ ...facts, fencer: facts.helper })),
   },
   'fence.failed': {
     area: 'fencing',
     meaning: 'Fencing a lost node failed and is retried.',
+    title: ({ node }) => `${node} is lost, and fencing failed`,
+    impact: failoverOnHold,
     /** `seconds` until the next attempt; undefined while an attempt is running. */
     render(
       facts: LostNode &
         Named<'cause'> & { attempts: number; seconds: number | undefined; isUnreachable: boolean },
     ) {
       const { node, cause, attempts, seconds, isUnreachable } = facts;
-      const failed = `failed ${times(attempts)}, ${attempts > 1 ? 'the last time ' : ''}with ${cause}`;
-      const hint = isUnreachable ? `: see to the power of ${node}, its cables and the switch` : '';
-      if (seconds === undefined)
-        return fencing(facts, `${failed}; the next try is under way`, `${confirmsOff(facts)}${hint}`);
-      return fencing(
-        facts,
-        failed,
-        `the next try${seconds > 0 ? `, in ${seconds} s,` : ''} succeeds, as it does once the device works${hint}`,
-      );
+      const progress = `failed ${times(attempts)} so far${seconds === undefined ? ', retrying now' : ''}`;
+      const check: Ending = {
+        ...advise`check the power supply, cables and switch ports of ${node} and its fence device`,
+        manual: true,
+      };
+      const remedies = isUnreachable ? [check, ...facts.remedies] : facts.remedies;
+      return lost({ ...facts, remedies }, cause, `${confirmsOff(facts)} (${progress})`);
     },
   },
   'fence.loop': {
     area: 'fencing',
     meaning: 'A node is excluded because two nodes fenced each other too often.',
-    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
-      summary: `${node} stays out: ${cause}`,
+    title: ({ node }) => `${node} is excluded from the cluster`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [
-        advise`find out why, then: ${picket('online', node)}; without that it is let in when an hour has passed`,
+        'the number of fences in the last hour is back within the limit',
+        manual(advise`find out why the nodes fenced each other, then run: ${picket('online', node)}`),
       ],
     }),
   },
   'fence.loop-suspected': {
     area: 'fencing',
     meaning: 'This node may be excluded because it has reached `fence_loop_limit`.',
+    title: ({ nodes = [] }) => `waiting to be admitted by ${nodes.join(', ')}`,
     render({ node, nodes, count, limit }: Named<'node'> & Nodes & { count: number; limit: number }) {
       const [holder = ''] = nodes;
       return {
-        summary: `waiting to be asked into the view of ${nodes.join(', ')}: ${count} fences between them and this node are known here, of the last hour; with more than ${limit} (fence_loop_limit) it stays out`,
+        cause: `this node has recorded ${count} fences between itself and ${nodes.join(', ')} in the last hour, and is excluded if there were more than ${limit} (fence_loop_limit)`,
         ends: [
-          advise`they ask it; ${run(holder, 'picket', 'status')} there says whether it stays out: find out why, then, there: ${run(holder, 'picket', 'online', node)}`,
+          `${holder} admits this node`,
+          manual(
+            advise`if ${run(holder, 'picket', 'status')} on ${holder} shows that ${node} is excluded, find the cause of the fences, then run on ${holder}: ${run(holder, 'picket', 'online', node)}`,
+          ),
         ],
       };
     },
@@ -182,17 +190,19 @@ export const WAITS = {
     area: 'fencing',
     meaning: '`picket fence --test` is running.',
     render: ({ node, who }: Named<'node' | 'who'>) => ({
-      summary: `testing whether ${node} could be fenced${asked(who)}; nothing is switched`,
-      ends: ['every node has tried every device, or their timeouts are over'],
+      summary: `testing the fence devices of ${node}${requestedBy(who)}; its power is not affected`,
+      ends: ['every node has tested every device, or the tests time out'],
     }),
   },
   'fence.unfencing': {
     severity: 'info',
     area: 'fencing',
     meaning: 'The node is unfencing itself and starts no services until that succeeds.',
-    render: ({ node, device, progress }: Named<'node' | 'device' | 'progress'>) => ({
-      summary: `${node} gives itself back what its fence took (${device}): ${progress}`,
-      ends: ['all devices of its <unfence> take "on"; no service starts on it before'],
+    title: ({ node, device }) => `${node} is unfencing itself with ${device}`,
+    impact: ({ node }) => `no services start on ${node}`,
+    render: ({ progress }: Named<'node' | 'device' | 'progress'>) => ({
+      cause: progress,
+      ends: ['the "on" action succeeds for every device in <unfence>'],
     }),
   },
   'power.starting': {
@@ -200,41 +210,42 @@ export const WAITS = {
     area: 'fencing',
     meaning: 'A missing node is being powered on, or is booting.',
     render: ({ node, isOn }: Named<'node'> & { isOn: boolean }) => ({
-      summary: isOn ? `${node} was off, and has been powered on` : `${node} is off, and is being powered on`,
-      ends: [`${node} appears`],
+      summary: isOn ? `${node} was off and has been powered on` : `${node} is off and is being powered on`,
+      ends: [`${node} joins`],
     }),
   },
   'power.failed': {
     area: 'fencing',
     meaning: 'A missing node could not be powered on.',
-    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
-      summary: `${node} is off, and could not be powered on: ${cause}`,
-      ends: [`its fence device does it, or you switch ${node} on`],
+    title: ({ node }) => `${node} is off and could not be powered on`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({
+      ends: [`the fence device powers on ${node}`, manual(advise`power on ${node} manually`)],
     }),
   },
   'power.overdue': {
     area: 'daemon',
     meaning: 'A node was powered on but has not joined.',
     render: ({ node }: Named<'node'>) => ({
-      summary: `${node} was powered on, and has not come since`,
-      ends: [`${node} appears: look at its console`],
+      summary: `${node} was powered on but has not joined`,
+      ends: [`${node} joins`, manual(advise`check the console of ${node}`)],
     }),
   },
   'watchdog.expiring': {
     area: 'fencing',
     meaning: 'The watchdog is no longer fed and will reset this node.',
-    render: ({ cause }: Named<'cause'>) => ({
-      summary: `the watchdog resets this node: ${cause}`,
-      ends: ['a majority of the nodes hears this one again, or all that is up here has stopped'],
+    title: () => 'the watchdog is about to reset this node',
+    render: (_: Named<'cause'>) => ({
+      ends: [
+        'a majority of the nodes receives heartbeats from this node again, or all its services have stopped',
+      ],
     }),
   },
   'view.write-failed': {
     area: 'disk',
     meaning: 'No view can form because a node cannot write its ledger.',
-    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
-      summary: `agreeing on a view: ${node} can't store it: ${cause}`,
-      ends: [advise`it can, before it is fenced for that: ${makeRoom(node)}`],
-    }),
+    title: ({ node }) => `${node} cannot store the new view`,
+    impact: ({ node }) => `no view can form, and ${node} is fenced if this persists`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(makeRoom(node))] }),
   },
   'drbd.suspended': {
     area: 'storage',
@@ -242,34 +253,30 @@ export const WAITS = {
     render: (
       facts: Named<'node' | 'cause' | 'end'> & Nodes & { resources: readonly string[]; isFrozen: boolean },
     ) => ({
-      summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'frozen' : 'kept back'} on ${facts.node} until ${facts.nodes.join(', ')} is fenced: ${facts.cause}`,
+      summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'suspended' : 'on hold'} on ${facts.node} until ${facts.nodes.join(', ')} is fenced: ${facts.cause}`,
       ends: [facts.end],
     }),
   },
   'lockspace.blocked': {
     area: 'storage',
     meaning: 'A lockspace waits for nodes that may still hold locks.',
-    render: ({
-      resource,
-      cause,
-      nodes,
-      areEvicted,
-    }: Named<'resource' | 'cause'> & Nodes & { areEvicted: boolean }) => ({
-      summary: `the lockspace ${resource} is blocked: ${cause}`,
+    title: ({ resource }) => `lockspace ${resource} is blocked`,
+    render: ({ nodes, areEvicted }: Named<'resource' | 'cause'> & Nodes & { areEvicted: boolean }) => ({
       ends: [
-        `${nodes.join(', ')} ${areEvicted ? 'has been rebooted: the others went on without it' : 'is proven off, or answers'}`,
+        `${nodes.join(', ')} ${areEvicted ? 'has been rebooted, because the other nodes continued without it' : 'is confirmed off or responds again'}`,
       ],
     }),
   },
   'lockspace.needs-fence': {
     area: 'storage',
     meaning: 'GFS2 has withdrawn on a node, and its journal can only be replayed after a fence.',
-    render({ resource, cause, nodes }: Named<'resource' | 'cause'> & Nodes) {
+    title: ({ resource }) => `lockspace ${resource} is blocked`,
+    render({ nodes }: Named<'resource' | 'cause'> & Nodes) {
       const commands = nodes.map((node) => advise`${picket('fence', node, '--reboot')}`.text);
       return {
-        summary: `the lockspace ${resource} is blocked: ${cause}`,
         ends: [
-          `${nodes.join(', ')} is fenced; to do that now, run ${commands.join(' and ')} on another node`,
+          `${nodes.join(', ')} is fenced`,
+          manual(advise`to fence now, run on another node: ${commands.join(' and ')}`),
         ],
       };
     },
@@ -279,7 +286,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'The cluster is in maintenance mode.',
     render: ({ who }: Named<'who'>) => ({
-      summary: `maintenance${by(who)}: services are left alone, whatever becomes of them`,
+      summary: `the cluster is in maintenance mode${requestedBy(who)}; services are not monitored or recovered`,
       ends: [toRun(picket('maintenance', 'off'))],
     }),
   },
@@ -288,7 +295,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'The cluster is locked and starts no services.',
     render: ({ who }: Named<'who'>) => ({
-      summary: `the cluster is locked${by(who)}: nothing new is started`,
+      summary: `the cluster is locked${by(who)}; no services are started`,
       ends: [toRun(picket('unlock'))],
     }),
   },
@@ -297,8 +304,10 @@ export const WAITS = {
     area: 'services',
     meaning: 'Services are moving off a node in standby.',
     render: ({ node, ids }: Named<'node'> & { ids: readonly string[] }) => ({
-      summary: `${node} is in standby: ${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} still to move`,
-      ends: [advise`all of it runs elsewhere; ${picket('online', node)} ends it at once`],
+      summary: `${node} is in standby; waiting for ${ids.join(', ')} to move`,
+      ends: [
+        advise`all its services run on other nodes. To cancel the standby, run: ${picket('online', node)}`,
+      ],
     }),
   },
   'standby.blocked': {
@@ -306,7 +315,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service cannot move off a node in standby.',
     render: ({ node, id, cause, end }: Named<'node' | 'id' | 'cause'> & { end: Ending }) => ({
-      summary: `${id} stays on ${node}, which is in standby: ${cause}`,
+      summary: `${id} cannot move off ${node}, which is in standby: ${cause}`,
       ends: [end],
     }),
   },
@@ -314,14 +323,16 @@ export const WAITS = {
     severity: 'warning',
     area: 'services',
     meaning: 'A node will be rebooted or reset once its services have moved.',
-    /** `cause`: why only a reset helps; undefined for a reboot. */
+    /** `cause`: why a reset is required; undefined for a reboot. */
     render({ node, who, cause, fence }: Named<'node' | 'who'> & { cause: string | undefined; fence: Step }) {
-      const reset = advise`another node fences it (at once, with all that still runs there, on ${fence.on ?? 'another node'}: ${fence})`;
+      const reset = advise`another node then fences it. To fence it now, with its services still running, run on ${fence.on ?? 'another node'}: ${fence}`;
       return {
         summary:
-          cause === undefined ? `${node} is to reboot${asked(who)}` : `${node} is to be reset: ${cause}`,
+          cause === undefined
+            ? `reboot of ${node} is pending${requestedBy(who)}`
+            : `reset of ${node} is pending: ${cause}`,
         ends: [
-          advise`it is empty: then ${cause === undefined ? 'it leaves and reboots' : reset}; to call it off: ${picket('online', node)}`,
+          advise`all services have moved off ${node}; ${cause === undefined ? 'it then leaves the cluster and reboots' : reset}. To cancel, run: ${picket('online', node)}`,
         ],
       };
     },
@@ -331,9 +342,9 @@ export const WAITS = {
     area: 'services',
     meaning: 'A node is rebooting or being reset.',
     render: ({ node, who, isReset }: Reboot) => ({
-      summary: `${node} ${isReset ? 'is being reset' : 'reboots'}${asked(who)}`,
+      summary: `${node} is ${isReset ? 'being reset' : 'rebooting'}${requestedBy(who)}`,
       ends: [
-        advise`it is back, with a new boot; its standby then ends by itself, or with: ${picket('online', node)}`,
+        advise`${node} has booted and rejoined, which also ends its standby. To end the standby manually, run: ${picket('online', node)}`,
       ],
     }),
   },
@@ -342,10 +353,12 @@ export const WAITS = {
     area: 'services',
     meaning: 'A reboot or reset was aborted.',
     render({ node, who, isReset, cause, fence }: Reboot & Named<'cause'> & { fence: Step }) {
-      const retry = isReset ? advise`on ${fence.on ?? 'another node'}: ${fence}` : picket('reboot', node);
+      const retry = isReset
+        ? advise`to retry, run on ${fence.on ?? 'another node'}: ${fence}`
+        : advise`to retry, run: ${picket('reboot', node)}`;
       return {
-        summary: `${node} was not ${isReset ? 'reset' : 'rebooted'}${asked(who)}: ${cause}`,
-        ends: [toRun(advise`${retry}, or to forget it: ${picket('online', node)}`)],
+        summary: `${isReset ? 'reset' : 'reboot'} of ${node}${requestedBy(who)} was aborted: ${cause}`,
+        ends: [manual(retry), manual(advise`to cancel the request, run: ${picket('online', node)}`)],
       };
     },
   },
@@ -354,7 +367,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service command is in progress.',
     render: ({ command, state, end }: Named<'command' | 'state'> & { end: Advice }) => ({
-      summary: `${command} is under way${state}`,
+      summary: `${command} is in progress${state}`,
       ends: [end],
     }),
   },
@@ -363,8 +376,8 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service command waits for an earlier one.',
     render: ({ command, state, after }: Named<'command' | 'state'> & { after: string | undefined }) => ({
-      summary: `${command} waits for its turn${state}`,
-      ends: [after === undefined ? 'it is its turn' : `${after} is done`],
+      summary: `${command} is queued${state}`,
+      ends: [after === undefined ? 'the earlier commands have finished' : `${after} has finished`],
     }),
   },
   'command.forwarded': {
@@ -372,33 +385,30 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service command was forwarded to the coordinator.',
     render: ({ command }: Named<'command'>) => ({
-      summary: `${command} has been passed on to the coordinator`,
-      ends: ['the coordinator answers; picket status there says what it waits for'],
+      summary: `${command} was forwarded to the coordinator`,
+      ends: ['the coordinator responds. For details, run picket status on the coordinator'],
     }),
   },
   'service.no-node': {
     area: 'services',
     meaning: 'No node can run a service.',
+    title: ({ service }) => `no node can run ${service}`,
     render(facts: Retry & Named<'cause'> & { standby: readonly string[] }) {
-      const online = facts.standby.map((node) => advise`; or run: ${picket('online', node)}`);
-      const free = advise`a node has nothing of this against it: it starts there by itself${joined(online, '')}`;
-      return {
-        summary: `${facts.service} waits for a node: ${facts.cause}`,
-        ends: facts.next === undefined ? [free] : retryStart(facts),
-      };
+      const online = facts.standby.map((node) => toRun(picket('online', node)));
+      const eligible = 'a node becomes eligible; the service then starts automatically';
+      return { ends: facts.next === undefined ? [eligible, ...online] : retryStart(facts) };
     },
   },
   'service.start-failed': {
     area: 'services',
     meaning: 'A service failed to start and is retried.',
-    render: (facts: Retry & Named<'cause'>) => ({
-      summary: `${facts.service} does not start ${facts.cause}`,
-      ends: retryStart(facts),
-    }),
+    title: ({ service }) => `${service} failed to start`,
+    render: (facts: Retry & Named<'cause'>) => ({ ends: retryStart(facts) }),
   },
   'service.flapping': {
     area: 'services',
     meaning: 'A service starts but fails repeatedly.',
+    title: ({ service }) => `${service} keeps failing`,
     /** `target`: the optional argument of `picket relocate`; undefined if the service has failed on every node. */
     render({
       service,
@@ -407,12 +417,17 @@ export const WAITS = {
       target,
     }: Named<'service' | 'where' | 'cause'> & { target: readonly string[] | undefined }) {
       const move =
-        target === undefined ? '' : advise`, or move it: ${picket('relocate', service, ...target)}`;
+        target === undefined
+          ? []
+          : [advise`to move the service, run: ${picket('relocate', service, ...target)}`];
+      const remedies = [
+        advise`correct the cause of the failures`,
+        ...move,
+        advise`to stop the service, run: ${picket('disable', service)}`,
+      ];
       return {
-        summary: `${service} does not stay up ${where}: ${cause}`,
-        ends: [
-          advise`it has run for a minute. Correct what makes it fail${move}; or stop it: ${picket('disable', service)}`,
-        ],
+        cause: `${where}, ${cause}`,
+        ends: ['it has run for a minute without failing', ...remedies.map(manual)],
       };
     },
   },
@@ -420,7 +435,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service depends on one that an operator has disabled or stopped.',
     render: ({ service, ids, cause }: Named<'service' | 'cause'> & { ids: readonly string[] }) => ({
-      summary: `${service} waits for ${ids.join(' and ')}, on which it depends: ${cause}`,
+      summary: `${service} cannot start because it depends on ${ids.join(' and ')} (${cause})`,
       ends: [
         toRun(
           joined(
@@ -437,7 +452,7 @@ export const WAITS = {
     meaning: 'A start waits until Picket has verified that no other node runs the service.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({
       summary: `${service} ${cause}`,
-      ends: ['no other node may run it any more'],
+      ends: ['Picket has verified that no other node is running it'],
     }),
   },
   'service.stop-delayed': {
@@ -446,15 +461,17 @@ export const WAITS = {
     meaning: 'A stop waits for the services that depend on this one.',
     render: ({ service, cause, remedies }: Named<'service' | 'cause'> & { remedies: readonly Advice[] }) => ({
       summary: `${service} ${cause}`,
-      ends: [joined([advise`what depends on it has stopped there`, ...remedies], '; ')],
+      ends: [joined([advise`the services that depend on it have stopped`, ...remedies], '; ')],
     }),
   },
   'service.undecided': {
     area: 'services',
     meaning: 'Services have not started, and only the coordinator has the reason.',
     render: ({ node, ids }: Named<'node'> & { ids: readonly string[] }) => ({
-      summary: `not started yet: ${ids.join(', ')}`,
-      ends: [advise`${node}, which decides, says why there: ${run(node, 'picket', 'status')}`],
+      summary: `waiting to start ${ids.join(', ')}`,
+      ends: [
+        manual(advise`to see the reason, run on the coordinator ${node}: ${run(node, 'picket', 'status')}`),
+      ],
     }),
   },
   'service.explained': {
@@ -462,8 +479,8 @@ export const WAITS = {
     meaning:
       "The coordinator's reason, which `picket status` and the web page show in place of `service.undecided`.",
     render: ({ service, cause, isPlaced }: Named<'service' | 'cause'> & { isPlaced: boolean }) => ({
-      summary: isPlaced ? `${service} ${cause}` : `${service} waits for a node: ${cause}`,
-      ends: [advise`nothing of this stands against it any more; node by node: ${picket('explain', service)}`],
+      summary: isPlaced ? `${service} ${cause}` : `no node can run ${service}: ${cause}`,
+      ends: [advise`the cause is resolved. For details on each node, run: ${picket('explain', service)}`],
     }),
   },
   'migration.running': {
@@ -471,9 +488,9 @@ export const WAITS = {
     area: 'services',
     meaning: 'A live migration is in progress.',
     render: ({ service, from, to, progress }: Named<'service' | 'from' | 'to' | 'progress'>) => ({
-      summary: `${service} migrates from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
+      summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
       ends: [
-        advise`it runs on ${to} alone, or goes on on ${from}; ${picket('stop', service)} breaks it off, or waits for its end where that is not possible, and stops it`,
+        advise`the guest runs on ${to}, or stays on ${from} if the migration fails. ${picket('stop', service)} aborts the migration if possible, and then stops the guest`,
       ],
     }),
   },
@@ -482,16 +499,16 @@ export const WAITS = {
     area: 'services',
     meaning: 'A guest on a leaving node waits for a node to migrate to.',
     render: ({ id, node }: Named<'id' | 'node'>) => ({
-      summary: `${id} is to leave ${node} as it runs, and no other node can take it now`,
-      ends: ['another node can take it; else it is stopped, and started where it can be'],
+      summary: `${id} must migrate off ${node}, but no other node can accept it`,
+      ends: ['another node can accept it; otherwise it is stopped, and restarted when a node is available'],
     }),
   },
   'quorum.lost': {
     area: 'quorum',
     meaning: 'The node has no quorum and applies its policy for that case.',
     render: ({ cause, effect }: Named<'cause' | 'effect'>) => ({
-      summary: `no quorum (${cause}): ${effect}`,
-      ends: ['enough nodes hear each other again'],
+      summary: `quorum lost (${cause}): ${effect}`,
+      ends: ['enough nodes are connected again'],
     }),
   },
   'witness.vote-pending': {
@@ -499,23 +516,22 @@ export const WAITS = {
     meaning: 'The node needs the vote of the witness.',
     render: ({ address, cause, isReachable }: Named<'address' | 'cause'> & { isReachable: boolean }) => ({
       summary: `waiting for the vote of the witness (${address}): ${cause}`,
-      ends: [`the witness ${isReachable ? 'gives it to this side' : 'answers'}, or more nodes appear`],
+      ends: [`the witness ${isReachable ? 'votes for this partition' : 'responds'}, or more nodes join`],
     }),
   },
   'config.conflict': {
     area: 'cluster.xml',
     meaning: 'The nodes cannot agree on a first version of cluster.xml.',
-    render: ({ end }: { end: Advice }) => ({
-      summary: 'nothing is started before one cluster.xml is in force',
-      ends: [end],
-    }),
+    title: () => 'the nodes have not agreed on a cluster.xml',
+    impact: () => 'no services are started',
+    render: ({ end }: { end: Advice }) => ({ ends: [end] }),
   },
   'config.rollout': {
     severity: 'info',
     area: 'cluster.xml',
     meaning: 'A new version adds, removes or changes a service.',
     render: ({ id, change, version, end }: Named<'id' | 'change'> & { version: number; end: Ending }) => ({
-      summary: `${id} is ${change} by version ${version} of cluster.xml`,
+      summary: `${id} is ${change} by cluster.xml version ${version}`,
       ends: [end],
     }),
   },
@@ -526,9 +542,9 @@ export const WAITS = {
     render: ({ added }: { added?: Named<'name' | 'who'> | undefined }) => ({
       summary:
         added === undefined
-          ? 'asking all nodes about their guests'
-          : `finding out which nodes can run the guest ${added.name}, as ${added.who} asked`,
-      ends: ['every member has asked its libvirt'],
+          ? 'querying the guests on all nodes'
+          : `checking which nodes can run the guest ${added.name}${requestedBy(added.who)}`,
+      ends: ['every member has queried libvirt'],
     }),
   },
   'legacy.wait': {
@@ -538,30 +554,31 @@ export const WAITS = {
   },
 } as const satisfies Record<string, Definition>;
 
-function asked(who: string): string {
-  return who === '' ? '' : `, as ${who} asked`;
+function requestedBy(who: string): string {
+  return who === '' ? '' : ` (requested by ${who})`;
 }
 
-function confirmsOff({ node }: LostNode): string {
-  return `a fence device confirms that ${node} is off`;
+function manual(instruction: Advice): Ending {
+  return { ...instruction, manual: true };
 }
-
-function fencing(facts: LostNode, state: string, end: string): Wording {
-  const blocks = facts.hasServices ? ', and its services wait until it is fenced' : '';
-  return lost(facts, `${facts.node} is lost${blocks}; fencing${by(facts.fencer ?? '')} ${state}`, end);
+function confirmsOff({ node, fencer }: LostNode): string {
+  return fencer === undefined ? `${node} is confirmed off` : `${fencer} has fenced ${node}`;
 }
-
+function failoverOnHold({ node }: Facts): string {
+  return `no services are started or recovered until ${node} is confirmed off`;
+}
 function lost({ signs, ownLinks, remedies }: LostNode, state: string, end: string): Wording {
   // If this node is cut off, that is the likely cause and comes first.
   const parts = ownLinks.text === '' ? [state, ...signs] : [...signs, state];
-  return { summary: parts.join('; '), ends: [ownLinks, end, ...remedies] };
+  return { cause: parts.filter((part) => part !== '').join('; '), ends: [ownLinks, end, ...remedies] };
 }
 
 function retryStart(facts: Retry): readonly Advice[] {
   const { service, next } = facts;
   return [
-    advise`the next try${next === undefined ? '' : `, on ${next},`} succeeds; once the cause is mended, at once: ${picket('enable', service)}`,
+    advise`the next attempt${next === undefined ? '' : ` on ${next}`} succeeds`,
+    manual(advise`correct the cause, then retry immediately with: ${picket('enable', service)}`),
     correctFile(facts, 'the service'),
-    advise`to stop trying, run: ${picket('disable', service)}`,
+    manual(advise`to stop retrying, run: ${picket('disable', service)}`),
   ];
 }

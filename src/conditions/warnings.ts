@@ -1,4 +1,4 @@
-/** The catalog of warnings: each code with its severity, area, text and remedy. `npm run reference` generates docs/conditions.md from it. */
+/** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
 import { took } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
@@ -18,19 +18,23 @@ export const WARNINGS = {
   'daemon.restarting': {
     area: 'daemon',
     meaning: 'picketd exits repeatedly and is restarted.',
+    title: ({ node }) => `picketd keeps restarting on ${node}`,
     render: ({ node, count }: Named<'node'> & { count: number }) => ({
-      summary: `picketd of ${node} does not stay up: it has ended ${count} times and was started again`,
+      cause: `it has exited ${count} times`,
       // The whole journal is needed, because the process that kills picketd logs under its own unit.
-      remedy: advise`. Why, on ${node}: ${run(node, 'journalctl', '-n', '200')}`,
+      remedies: [advise`check the journal on ${node}: ${run(node, 'journalctl', '-n', '200')}`],
     }),
   },
   'daemon.stalled': {
     severity: 'warning',
     area: 'daemon',
     meaning: 'The host or its daemon stalled within the last hour.',
+    title: ({ node }) => `${node} stalled and has recovered`,
     render: ({ node, ms, deadtime }: Named<'node'> & { ms: Millis; deadtime: Millis }) => ({
-      summary: `${node} stood still for ${took(ms)}: its host, or only its daemon. It goes on, and nothing has to be done now; but after ${took(deadtime)} (deadtime) without a sign of life it is fenced. If it happens again, look for load or swapping there`,
-      remedy: advise`; which deadtime would fit: ${picket('status', '--timing')}`,
+      cause: `the host or its daemon was unresponsive for ${took(ms)}; a node is fenced after ${took(deadtime)} (deadtime)`,
+      remedies: [
+        advise`if this happens again, check ${node} for high load or swapping, and review deadtime with: ${picket('status', '--timing')}`,
+      ],
     }),
   },
   'metrics.bad-address': {
@@ -42,7 +46,7 @@ export const WARNINGS = {
     area: 'daemon',
     meaning: 'A notification program or webhook fails.',
     render: ({ target, cause, dropped }: Named<'target' | 'cause'> & { dropped: number }) => ({
-      summary: `notify ${target} fails: ${cause}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not told`,
+      summary: `cannot notify ${target}: ${cause}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not delivered`,
     }),
   },
   'node.unreadable': {
@@ -68,45 +72,50 @@ export const WARNINGS = {
       },
     ) {
       const { node, device, cause, from, canTest, hasView } = facts;
-      const test = canTest ? advise`mended, it passes: ${picket('fence', node, '--test')}; ` : '';
+      const test = advise`repair the device, then verify it with: ${picket('fence', node, '--test')}`;
       // Without a view, no configuration can be pushed.
       const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
       return {
         summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
-        remedy: advise`; ${test}${correct}`,
+        remedies: canTest ? [test, correct] : [correct],
       };
     },
   },
   'fence.false-proof': {
     area: 'fencing',
     meaning: 'A node is recorded as off but still sends heartbeats.',
-    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
-      summary: `${node} is recorded as off (${cause}), yet the same daemon is heard: nothing more is started; switch ${node} off by hand and check its fence device`,
+    title: ({ node }) => `${node} is recorded as off but still sends heartbeats`,
+    impact: () => 'no services are started',
+    render: ({ node }: Named<'node' | 'cause'>) => ({
+      remedies: [advise`power off ${node} manually, and check its fence device`],
     }),
   },
   'watchdog.not-armed': {
     area: 'fencing',
     meaning: 'The configured watchdog is not armed.',
-    render: ({ cause }: Named<'cause'>) => ({ summary: `the watchdog is not armed: ${cause}` }),
+    title: () => 'the watchdog is not armed',
+    render: (_: Named<'cause'>) => ({}),
   },
   'watchdog.plain-file': {
     area: 'fencing',
     meaning: 'The watchdog is a regular file, not a device.',
-    render: (_: object) => ({ summary: 'the watchdog is a plain file: it resets nothing by itself' }),
+    render: (_: object) => ({ summary: 'the watchdog is a regular file, so it cannot reset this node' }),
   },
   'watchdog.timeout-differs': {
     area: 'fencing',
     meaning: 'A changed watchdog timeout only applies after a reboot.',
     render: ({ active, configured }: Named<'active' | 'configured'>) => ({
-      summary: `the watchdog resets this node after ${active}, not ${configured}: it keeps its time until the host boots`,
+      summary: `the watchdog timeout is ${active}, not the configured ${configured}; the new timeout applies after a reboot`,
     }),
   },
   'disk.low': {
     area: 'disk',
     meaning: 'The disk that holds the state directory is full or nearly full.',
     render: ({ node, path, isFull, find }: Named<'node' | 'path'> & { isFull: boolean; find: Step }) => ({
-      summary: `the disk under ${path} is ${isFull ? 'full' : 'nearly full'}: make room on ${node}, or the node is fenced when it has to store something`,
-      remedy: advise`. What takes most of it, often the log of a service, is shown on ${node} by: ${{ ...find, on: node }}`,
+      summary: `the disk that holds ${path} is ${isFull ? 'full' : 'nearly full'}; ${node} is fenced if it cannot write its state`,
+      remedies: [
+        advise`free up disk space. To list the largest files (often service logs), run on ${node}: ${{ ...find, on: node }}`,
+      ],
     }),
   },
   'ledger.damaged': {
@@ -117,23 +126,21 @@ export const WARNINGS = {
   'ledger.write-failed': {
     area: 'disk',
     meaning: 'A node cannot write its ledger.',
-    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
-      summary: `${node} can't store what the cluster decides: ${cause}`,
-      remedy: advise`; ${makeRoom(node)}`,
-    }),
+    title: ({ node }) => `${node} cannot write the cluster state to disk`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({ remedies: [makeRoom(node)] }),
   },
   'journal.write-failed': {
     area: 'disk',
     meaning: 'The node cannot record resource operations, so it starts no services.',
-    render: ({ cause }: Named<'cause'>) => ({
-      summary: `operations cannot be noted on disk, so nothing is started here: ${cause}`,
-    }),
+    title: () => 'cannot record resource operations on disk',
+    impact: () => 'no services start on this node',
+    render: (_: Named<'cause'>) => ({}),
   },
   'drbd.resume-failed': {
     area: 'storage',
     meaning: 'The I/O of a DRBD resource could not be resumed.',
     render: ({ node, resource, proof, cause }: Named<'node' | 'resource' | 'proof' | 'cause'>) => ({
-      summary: `DRBD ${resource} is still frozen though ${proof}: ${cause}; mend that and run: drbdadm resume-io ${resource}`,
+      summary: `DRBD ${resource} is still suspended although ${proof}: ${cause}. Correct the error, then run: drbdadm resume-io ${resource}`,
       action: run(node, 'drbdadm', 'resume-io', resource),
     }),
   },
@@ -156,7 +163,9 @@ export const WARNINGS = {
       if (isDecided)
         return {
           summary,
-          remedy: advise`. To discard the copy on ${lost}, run on ${lost}: ${discard}. Then run on ${kept}: ${reconnect}`,
+          remedies: [
+            advise`to discard the copy on ${lost}, run on ${lost}: ${discard}. Then run on ${kept}: ${reconnect}`,
+          ],
         };
       // The commands are not offered as steps, because the operator must choose the nodes.
       return {
@@ -167,7 +176,8 @@ export const WARNINGS = {
   'lockspace.manager-failed': {
     area: 'storage',
     meaning: "The kernel's lock manager could not be set up.",
-    render: ({ cause }: Named<'cause'>) => ({ summary: `lock manager: ${cause}` }),
+    title: () => 'cannot set up the lock manager',
+    render: (_: Named<'cause'>) => ({}),
   },
   'resource.degraded': {
     area: 'services',
@@ -178,15 +188,14 @@ export const WARNINGS = {
       cause,
       progress,
     }: Named<'service' | 'resource' | 'cause'> & { progress?: string | undefined }) => ({
-      summary: `${resource === service ? resource : `${resource} of ${service}`} runs here, but not well: ${cause}${progress === undefined ? '' : ` (${progress})`}`,
+      summary: `${resource === service ? resource : `${resource} of ${service}`} is degraded: ${cause}${progress === undefined ? '' : ` (${progress})`}`,
     }),
   },
   'resource.not-ready': {
     area: 'services',
     meaning: 'A prerequisite of a resource could not be set up on this node.',
-    render: ({ service, resource, cause }: Named<'service' | 'resource' | 'cause'>) => ({
-      summary: `${resource} of ${service} is not ready here: ${cause}`,
-    }),
+    title: ({ service, resource }) => `${resource} of ${service} is not ready on this node`,
+    render: (_: Named<'service' | 'resource' | 'cause'>) => ({}),
   },
   'service.host-unfit': {
     area: 'services',
@@ -196,20 +205,22 @@ export const WARNINGS = {
   'service.stop-failed': {
     area: 'services',
     meaning: 'A service could not be stopped after the node lost quorum.',
-    render: ({ service, cause }: Named<'service' | 'cause'>) => ({
-      summary: `${service} could not be stopped without quorum, and may run here: ${cause}`,
-    }),
+    title: ({ service }) => `${service} could not be stopped after quorum was lost`,
+    impact: () => 'it may still be running on this node',
+    render: (_: Named<'service' | 'cause'>) => ({}),
   },
   'service.frozen': {
     severity: 'warning',
     area: 'services',
     meaning: 'An operator has frozen services.',
     render: ({ ids, who }: Named<'who'> & { ids: readonly string[] }) => ({
-      summary: `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} frozen${by(who)}: not monitored, so it may be down; not restarted, not moved`,
-      remedy: advise`. To end that: ${joined(
-        ids.map((id) => advise`${picket('thaw', id)}`),
-        '; ',
-      )}`,
+      summary: `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} frozen${by(who)}; a frozen service is not monitored, restarted or moved, and may be down`,
+      remedies: [
+        advise`to resume management, run: ${joined(
+          ids.map((id) => advise`${picket('thaw', id)}`),
+          '; ',
+        )}`,
+      ],
     }),
   },
   'node.standby': {
@@ -217,19 +228,24 @@ export const WARNINGS = {
     area: 'services',
     meaning: 'A node is in standby and takes no services.',
     render: ({ node, who }: Named<'node' | 'who'>) => ({
-      summary: `${node} is in standby${by(who)}: it takes no services, also when another node fails`,
-      remedy: advise`. To end that: ${picket('online', node)}`,
+      summary: `${node} was put in standby${by(who)} and accepts no services, even if another node fails`,
+      remedies: [advise`to end the standby, run: ${picket('online', node)}`],
     }),
   },
   'link.no-carrier': {
     area: 'links',
     meaning: 'The interface of a heartbeat link has no carrier.',
     render({ description, host, address }: Link & Named<'host' | 'address'>) {
-      const part = `the cable or the switch port of ${host}`;
-      const check = whenRepaired(`${part} is mended`, run(host, 'ip', 'address', 'show', 'to', address));
+      const part = `the cable and the switch port of ${host}`;
+      const check = whenRepaired(
+        `you have checked ${part}`,
+        run(host, 'ip', 'address', 'show', 'to', address),
+      );
       return {
         summary: description,
-        remedy: advise`. To mend it, look at ${part}; to check for "state UP", on ${host}: ${check}`,
+        remedies: [
+          advise`check ${part}, then verify that this command shows "state UP" on ${host}: ${check}`,
+        ],
       };
     },
   },
@@ -249,7 +265,7 @@ export const WARNINGS = {
     meaning: 'The node cannot bind its address on a heartbeat link.',
     render: ({ description, node }: Link & Named<'node'>) => ({
       summary: description,
-      remedy: advise`. To mend it, which addresses ${node} has: ${run(node, 'ip', '-brief', 'address')}`,
+      remedies: [advise`check the addresses on ${node}: ${run(node, 'ip', '-brief', 'address')}`],
     }),
   },
   'link.down': {
@@ -261,7 +277,7 @@ export const WARNINGS = {
     area: 'quorum',
     meaning: 'The witness does not respond.',
     render: ({ address }: Named<'address'>) => ({
-      summary: `the witness (${address}) does not answer: its vote is missing when nodes lose each other`,
+      summary: `the witness (${address}) does not respond, so it cannot vote if the nodes lose contact`,
     }),
   },
   'ping.failed': {
@@ -269,15 +285,15 @@ export const WARNINGS = {
     meaning: 'A ping target does not respond, or ping is not installed.',
     render: ({ target, canPing }: Named<'target'> & { canPing: boolean }) => ({
       summary: canPing
-        ? `ping target ${target} does not answer`
-        : `ping can't be run here (is iputils-ping installed?): ping target ${target} has no say`,
+        ? `ping target ${target} does not respond`
+        : `cannot run ping, so ping target ${target} is ignored. Check that iputils-ping is installed`,
     }),
   },
   'config.version-differs': {
     area: 'cluster.xml',
     meaning: 'A peer uses another version of cluster.xml.',
     render: ({ node, version, own }: Named<'node'> & { version: number; own: number }) => ({
-      summary: `${node} uses version ${version} of cluster.xml, this node version ${own}`,
+      summary: `${node} uses cluster.xml version ${version}, but this node uses version ${own}`,
     }),
   },
   'config.behind': {
@@ -294,24 +310,30 @@ export const WARNINGS = {
     area: 'cluster.xml',
     meaning: 'The local file is invalid or unreadable.',
     render: ({ node, path, applied, cause }: Named<'node' | 'path' | 'applied' | 'cause'>) => ({
-      summary: `${path} on ${node} is not used, ${applied} is: ${cause}. Correct it`,
-      remedy: advise`; or have it replaced, on ${node}: ${restoreFile(node)}`,
+      summary: `${path} on ${node} is ignored, and ${applied} remains active: ${cause}`,
+      remedies: [advise`correct the file`, restore(node)],
     }),
   },
   'config.file-newer': {
     area: 'cluster.xml',
     meaning: 'The local file has a higher version that has not been pushed.',
     render({ node, path, applied, version, hasView }: ConfigFile & { hasView: boolean }) {
-      const summary = `${path} on ${node} has version ${version}, but ${applied} is in force`;
+      const summary = `${path} on ${node} has version ${version}, but ${applied} is active`;
       const push = run(node, 'picket', 'config', 'push', path);
       if (!hasView)
         return {
-          summary: `${summary} until the nodes are together again`,
-          remedy: advise`: ${run(node, 'picket', 'restart-daemon')} takes up its nodes, links, times and passwords of fence devices now, ${whenRepaired('the nodes are together again', push)} all of it then`,
+          summary: `${summary} until the cluster has formed again`,
+          remedies: [
+            advise`to apply its nodes, links, timings and fence device passwords now, run: ${run(node, 'picket', 'restart-daemon')}. When the cluster has formed, apply the rest with: ${whenRepaired('the cluster has formed again', push)}`,
+          ],
         };
       // The edit may be incomplete, so the operator should review the changes before choosing.
       return {
-        summary: advise`${summary}. On ${node}: ${whenRepaired('its changes are complete', push)} puts it in force, ${restoreFile(node)} drops it`,
+        summary,
+        remedies: [
+          advise`to apply the file, run on ${node}: ${whenRepaired('its changes are complete', push)}`,
+          restore(node),
+        ],
         action: run(node, 'picket', 'config', 'diff', path),
       };
     },
@@ -320,18 +342,25 @@ export const WARNINGS = {
     area: 'cluster.xml',
     meaning: 'The local file has a lower version than the applied one.',
     render: ({ node, path, applied, version }: ConfigFile) => ({
-      summary: `${path} on ${node} has the old version ${version}; ${applied} is in force`,
-      remedy: advise`. On ${node}: ${restoreFile(node)} replaces it`,
+      summary: `${path} on ${node} is outdated: it has version ${version}, but ${applied} is active`,
+      remedies: [restore(node)],
     }),
   },
   'config.file-differs': {
     area: 'cluster.xml',
     meaning: 'The local file was changed without raising its version.',
     render({ node, path, applied, digest }: Named<'node' | 'path' | 'applied' | 'digest'>) {
-      const push = whenRepaired('its config_version is raised', run(node, 'picket', 'config', 'push', path));
+      const push = whenRepaired(
+        'its config_version is increased',
+        run(node, 'picket', 'config', 'push', path),
+      );
       const diff = run(node, 'picket', 'config', 'diff', path);
       return {
-        summary: advise`${path} on ${node} (${digest}) differs from ${applied}, which is in force. On ${node}: ${restoreFile(node)} replaces it (${diff} shows how they differ); or raise its config_version, then ${push}`,
+        summary: `${path} on ${node} (${digest}) differs from the active ${applied}`,
+        remedies: [
+          advise`${restore(node)} (to review the changes first: ${diff})`,
+          advise`to apply the file, increase its config_version and run on ${node}: ${push}`,
+        ],
         action: diff,
       };
     },
@@ -415,8 +444,8 @@ export const WARNINGS = {
       // Either clock may be wrong, and enabling NTP on both nodes is harmless.
       const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));
       return {
-        summary: `the clock of ${node} is ${took(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} that of ${own}: times in logs and in status differ`,
-        remedy: { text: `. Have both set by NTP, on ${own} and on ${node}: timedatectl set-ntp true`, steps },
+        summary: `the clock of ${node} is ${took(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} ${own}, so their timestamps differ in logs and status`,
+        remedies: [{ text: `enable NTP on ${own} and ${node}: timedatectl set-ntp true`, steps }],
       };
     },
   },
@@ -436,21 +465,24 @@ function cannotJoin({
   when,
   how,
 }: Named<'node' | 'sign' | 'when'> & { how: Advice | undefined }): Wording {
-  return { summary: `${sign}. It is let in when ${when}`, ...(how && { remedy: advise`; ${how}` }) };
+  return { summary: `${sign}. It is admitted when ${when}`, ...(how && { remedies: [how] }) };
 }
 
-function restoreFile(node: string): Step {
-  return run(node, 'picket', 'config', 'restore', '--file');
+function restore(node: string): Advice {
+  return advise`to replace the file with the active version, run on ${node}: ${run(node, 'picket', 'config', 'restore', '--file')}`;
 }
 
 function blockedLink(facts: Route): Wording {
-  return pingLink(facts, 'the switch, or a firewall on either node', []);
+  return pingLink(facts, 'the switch and the firewalls on both nodes', []);
 }
 
 function pingLink({ description, node, from, to }: Route, part: string, options: readonly string[]): Wording {
-  const ping = whenRepaired(`${part} is mended`, run(node, 'ping', '-c', '3', ...options, '-I', from, to));
+  const ping = whenRepaired(
+    `you have checked ${part}`,
+    run(node, 'ping', '-c', '3', ...options, '-I', from, to),
+  );
   return {
     summary: description,
-    remedy: advise`. To mend it, look at ${part}; to check, on ${node}: ${ping}`,
+    remedies: [advise`check ${part}, then test the link on ${node}: ${ping}`],
   };
 }

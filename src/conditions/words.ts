@@ -1,4 +1,4 @@
-/** Lists and counts in words, the same in all commands. Pure. */
+/** Formats lists and counts consistently for all commands. */
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
 export function listed(names: readonly string[]): string {

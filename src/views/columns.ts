@@ -1,4 +1,4 @@
-/** Tables in plain text: columns as wide as their content, the last one wrapped with a hanging indent. */
+/** Plain-text tables. Each column is as wide as its content, and the last one wraps with a hanging indent. */
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 
@@ -13,26 +13,26 @@ export interface Palette {
 }
 
 export interface Look {
-  /** Columns to wrap at, Infinity for none. */
+  /** The column at which to wrap; Infinity disables wrapping. */
   readonly width: number;
   readonly palette: Palette;
-  /** Every table in full, however long. */
+  /** Shows every table in full. */
   readonly all?: boolean;
 }
 
 export interface Cell {
   readonly text: string;
-  /** Colours the padded text; the width is counted without it. */
+  /** Colors the text. Escape sequences do not count toward the width. */
   readonly paint?: Paint;
   /** Commands in the text, each of which stays on one line. */
   readonly steps?: readonly Step[] | undefined;
 }
 
-/** Least width for wrapping the last column; with less room a longer text goes below its row. */
+/** The minimum width of a wrapped last column. With less room, a long text is printed below its row. */
 const NARROWEST = 20;
 const BELOW = 4;
 
-/** Lines with `indent` spaces before each and none at the end. `width`: of the terminal, Infinity for no wrapping. */
+/** Returns indented lines without trailing spaces. `width` is the terminal width, or Infinity for no wrapping. */
 export function columns(
   rows: readonly (readonly Cell[])[],
   width: number,
@@ -76,8 +76,8 @@ function renderRow(
 }
 
 /**
- * Breaks at spaces so that no line is longer than `width`, if its words allow. Commands stay on one line, to be read and
- * copied in one piece: those of `steps`, and what looks like one.
+ * Breaks the text at spaces into lines of at most `width` characters, where possible. The commands in `steps`, and any text
+ * that resembles a command, stay on one line so that they can be copied.
  */
 export function wrap(text: string, width: number, steps: readonly Step[] = []): readonly string[] {
   if (text.length <= width) return [text];
@@ -100,5 +100,5 @@ export function wrap(text: string, width: number, steps: readonly Step[] = []): 
 }
 
 const COMMAND = /\b(?:picket|systemctl|journalctl) [a-z-]+(?: [\w.:@/-]+)?/g;
-/** Replaces a space that must not break. No text holds this character: control characters are removed before. */
+/** A placeholder for a non-breaking space. It cannot occur in the text, because control characters are removed first. */
 const HELD = '\u0000';

@@ -1,10 +1,10 @@
-/** Points in time as an administrator reads them at night: the clock's time, and how long ago. */
+/** Formats points in time as a time of day and an age. */
 import { duration } from '#src/config/lengths-of-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 const DAY: Millis = 86_400_000;
 
-/** Local time of day; with the date when it is more than a day from `now`. */
+/** The local time of day, with the date if it is more than a day from `now`. */
 export function clockTime(at: Millis, now: Millis): string {
   const date = new Date(at);
   const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;

@@ -7,18 +7,18 @@ import { clockTime, since as sinceText } from './times.ts';
 
 const INDENT = 2;
 
-/** The answer in several lines, without a line end at the end. `now`: wall-clock ms. */
+/** Returns several lines without a final newline. `now` is wall-clock ms. */
 export function whyText({ name, is, since, because, next, known }: Why, now: Millis, view: Look): string {
   const { heading, careful, dim } = view.palette;
   const from = since === null ? '' : ` since ${sinceText(since, now)}`;
   const causes = because.length === 0 ? '' : `: ${oneLine(because.join('; '))}`;
   const [first = '', ...rest] = wrap(`${name} ${is}${from}${causes}`, view.width);
-  const ways = next.flatMap(({ text, steps }) => columns([[{ text, steps }]], view.width, INDENT));
+  const remedies = next.flatMap(({ text, steps }) => columns([[{ text, steps }]], view.width, INDENT));
   const rows = known.map(({ at, text }) => [{ text: clockTime(at, now), paint: dim }, { text }]);
   return [
     heading(first),
     ...rest,
-    ...(ways.length === 0 ? [] : ['', careful('NEXT'), ...ways]),
-    ...(rows.length === 0 ? [] : ['', 'Known', ...columns(rows, view.width, INDENT)]),
+    ...(remedies.length === 0 ? [] : ['', careful('NEXT'), ...remedies]),
+    ...(rows.length === 0 ? [] : ['', 'History', ...columns(rows, view.width, INDENT)]),
   ].join('\n');
 }

@@ -1,6 +1,6 @@
 /**
- * How long the last failover took, and for what: from this node's own events, and from the record of the fence. The
- * clocks of two nodes are never compared, and what can't be told stays open. Pure.
+ * Derives the duration of each phase of the last failover from this node's events and the fence record. The clocks of two
+ * nodes are never compared, so a duration that cannot be determined locally is null.
  */
 
 import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
@@ -18,16 +18,16 @@ import {
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** `time`: as a clock that nobody sets would have it; only differences mean something. */
+/** `time` excludes clock steps, so only differences between two values are meaningful. */
 interface Timed {
   readonly event: ClusterEvent;
   readonly time: Millis;
 }
 
-/** A start that comes so long after all others are done waited for something else, such as an operator. */
+/** A start that follows the others by this long was waiting for something else, such as an operator. */
 const LATER: Millis = 60_000;
 
-/** `inView`: without a view, a fence that has not ended may be one that this node began before it was fenced itself. */
+/** Without a view (`inView`), an unfinished fence may be one that this node began before it was fenced itself. */
 export function lastFailover(
   ledger: Ledger,
   events: readonly ClusterEvent[],
@@ -51,7 +51,7 @@ export function lastFailover(
   const node = nodeName(record.node);
   const fenced = all.find(({ event }) => event.name === 'node.fenced' && event.failover === id);
   const lost = lossOf(node, id, all);
-  // A node that has seen nothing of it knows what the one that fenced has recorded.
+  // A node that did not observe the failover relies on the fence record.
   const silence =
     lost === undefined ? { ms: recordedSilence(record) } : silenceBefore(lost, record.asked, all);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
@@ -75,18 +75,18 @@ export function lastFailover(
   };
 }
 
-/** What the ledger says of a failover that this node has not seen: services that were taken over, and are still there. */
+/** For a failover that this node did not observe: the services that were taken over and have not moved since. */
 function takenOver(
   from: NodeId,
-  proven: Millis | null,
+  confirmedAt: Millis | null,
   ledger: Ledger,
   nodeName: (id: NodeId) => string,
 ): FailoverStatus['services'] {
-  if (proven === null) return [];
+  if (confirmedAt === null) return [];
   return [...ledger.keys()].filter(isServiceKey).flatMap((service) => {
     const { choice, owner } = serviceEntry(ledger, service) ?? {};
     const isTaken = choice?.from === from && choice.node === owner && choice.node !== from;
-    const isDueToThis = isTaken && choice.at >= proven && choice.at - proven < LATER;
+    const isDueToThis = isTaken && choice.at >= confirmedAt && choice.at - confirmedAt < LATER;
     return isDueToThis ? [{ service, node: nodeName(choice.node) }] : [];
   });
 }
@@ -125,14 +125,14 @@ interface Silence {
   readonly deaf?: boolean;
 }
 
-/** Silence that any node may show between two heartbeats. */
-const HEARD_MS: Millis = 1_000;
+/** The normal gap between two heartbeats. */
+const NORMAL_GAP_MS: Millis = 1_000;
 
 function recordedSilence({ asked, silence = {} }: FenceRecord): Millis | undefined {
   const known = Object.values(silence).filter((ms) => ms !== null);
   const least = Math.min(...known);
-  // One that was heard until then was lost for another reason.
-  return asked || known.length === 0 || least < HEARD_MS ? undefined : least;
+  // A node that was still sending heartbeats was lost for another reason.
+  return asked || known.length === 0 || least < NORMAL_GAP_MS ? undefined : least;
 }
 
 function recordedLength({ began, ended }: FenceRecord): Millis | undefined {
@@ -147,7 +147,7 @@ function timed(events: readonly ClusterEvent[]): readonly Timed[] {
   });
 }
 
-/** The loss that this fence followed. A fence that another coordinator took over has another id than the loss. */
+/** The loss that led to this fence. If another coordinator took over the fence, the two have different IDs. */
 function lossOf(node: string, id: string, all: readonly Timed[]): Timed | undefined {
   const begun = all.findIndex(({ event }) => event.failover === id && !isSilence(event));
   const own = all.find(({ event }) => event.name === 'node.lost' && event.failover === id);
@@ -158,18 +158,18 @@ function lossOf(node: string, id: string, all: readonly Timed[]): Timed | undefi
   return before?.event.name === 'node.lost' ? before : undefined;
 }
 
-/** ms from the last heartbeat to the loss; undefined when the node was heard until then, or nobody knows. */
+/** The time from the last heartbeat to the loss; undefined if it is unknown or the heartbeats never stopped. */
 function silenceBefore(lost: Timed, asked: boolean, all: readonly Timed[]): Silence {
   const { node, failover } = lost.event;
-  const told = all.filter(({ event }) => {
+  const detections = all.filter(({ event }) => {
     return isSilence(event) && event.node === node && event.failover === failover;
   });
-  // Where other nodes were faster, this one notices only after the loss; so it does with a node that an operator shot.
-  const late = asked ? undefined : told[0];
-  const best = told.findLast(({ event }) => event.sequence < lost.event.sequence) ?? late;
+  // This node detects the missing heartbeats after the loss if other nodes were faster, or if an operator fenced the node.
+  const late = asked ? undefined : detections[0];
+  const best = detections.findLast(({ event }) => event.sequence < lost.event.sequence) ?? late;
   if (best === undefined) return { ms: undefined };
   const { silentFor, deafFor } = best.event.data ?? {};
-  // A node that can't hear this one is gone as well, though it is heard.
+  // A node that does not receive this node's heartbeats is also lost, even though its own heartbeats arrive.
   const deaf = typeof deafFor === 'number';
   const silent = deaf ? deafFor : silentFor;
   if (typeof silent !== 'number') return { ms: undefined };
@@ -177,7 +177,7 @@ function silenceBefore(lost: Timed, asked: boolean, all: readonly Timed[]): Sile
   return ms >= 0 ? { ms, deaf } : { ms: undefined };
 }
 
-/** `took`: ms from the loss to the proof, by this node's clock. */
+/** `took` is the time from the loss until the node was confirmed off, by this node's clock. */
 function fenceTimes(
   { offMs, attempts, state }: FenceRecord,
   took: Millis | undefined,
@@ -189,7 +189,7 @@ function fenceTimes(
   return { delay: took - offMs, fence: offMs };
 }
 
-/** Services that started because of the failover. `took`: ms until the last of them ran; null while one is starting. */
+/** The services that the failover started. `took` is the time until the last one ran; null while one is starting. */
 function startsAfter(
   fenced: Timed,
   id: string,

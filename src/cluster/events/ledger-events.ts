@@ -1,4 +1,4 @@
-/** Differences between two states of the ledger, as events: so every member reports the same ones. */
+/** Derives events from the differences between two ledger states, so that every member reports the same events. */
 
 import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
@@ -24,8 +24,8 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface EventDiff {
   /**
-   * Emits what is new in this ledger since the last call. After a start only changes of this view are news: the rest
-   * happened before, at times that only the other members know.
+   * Emits events for the changes since the last call. After startup, only the changes of the current view are emitted,
+   * because only the other members have the times of earlier changes.
    */
   tell(ledger: Ledger, view: Epoch): void;
 }
@@ -36,14 +36,14 @@ export function createEventDiff(nodeName: (id: NodeId) => string, events: EventL
     tell(ledger, view) {
       if (ledger === told) return;
       told ??= new Map([...ledger].filter(([, record]) => isOlder(record, view, newest(ledger))));
-      const news = ledgerEvents(told, ledger, nodeName);
+      const changes = ledgerEvents(told, ledger, nodeName);
       told = ledger;
-      for (const event of news) events.emit(event, 'cluster');
+      for (const event of changes) events.emit(event, 'cluster');
     },
   };
 }
 
-/** Whether a record is older than this view, which stamps all members again: a new one has the latest date of all. */
+/** Whether a record predates this view. A view restamps all members, so a new member is the one that joined last. */
 function isOlder({ stamp, value }: LedgerRecord, view: Epoch, latest: number): boolean {
   return !sameEpoch(stamp.epoch, view) || (isMember(value) && value.since < latest);
 }
@@ -57,13 +57,13 @@ function isMember(value: unknown): value is NodeRecord {
   return (value as Partial<NodeRecord> | null)?.standing === 'member';
 }
 
-/** Events of all changed records: nodes first, then fences and operators' restrictions, then services. Pure. */
+/** The events for all changed records: nodes first, then fences and directives, then services. */
 export function ledgerEvents(
   before: Ledger,
   after: Ledger,
   nodeName: (id: NodeId) => string,
 ): readonly EventFields[] {
-  // Records are never changed in place: an unchanged one is the same object.
+  // Records are immutable, so an unchanged record is the same object.
   const changed = [...after.values()].filter((record) => before.get(record.key) !== record);
   const order = (key: string): number => {
     if (key.startsWith('node:')) return 0;
@@ -90,6 +90,14 @@ export function ledgerEvents(
     });
 }
 
+const STANDING_TEXT: Readonly<Record<NodeRecord['standing'], string>> = {
+  member: 'is a member',
+  left: 'is offline',
+  held: 'is restarting its daemon',
+  lost: 'is lost',
+  fenced: 'is confirmed off',
+  never: 'has never joined',
+};
 function nodeEvents(
   id: NodeId,
   old: NodeRecord | undefined,
@@ -101,7 +109,10 @@ function nodeEvents(
   const node = nodeName(id);
   const name = standing === 'member' ? 'node.joined' : (`node.${standing}` as const);
   const failover = standing === 'lost' || standing === 'fenced' ? failoverOf(id, after) : undefined;
-  const message = `${node} is ${standing === 'member' ? 'a member' : standing}: ${why}`;
+  const message =
+    why === 'joined'
+      ? `${node} joined the cluster`
+      : `${node} ${STANDING_TEXT[standing] ?? `is ${standing}`}: ${why}`;
   return [{ name, node, message, ...(failover === undefined ? {} : { failover }) }];
 }
 
@@ -114,21 +125,26 @@ function fenceEvents(
 ): readonly EventFields[] {
   const node = nodeName(record.node);
   const isBack = old !== undefined && isOpen(old) && record.state === 'called-off';
-  // A fence that goes on under another id is no news.
+  // A fence that continues under another ID is not reported.
   if (isBack && nodeRecord(after, record.node).standing === 'member') {
-    const message = `the fence of ${node} is called off: ${record.evidence}`;
+    const message = `fencing of ${node} was canceled: ${record.evidence}`;
     return [{ name: 'fence.called-off', node, failover: id, message }];
   }
   if (old !== undefined || !isOpen(record)) return [];
-  const asked = record.asked ? ', as an operator asked' : '';
+  const asked = record.asked ? ' (requested by an operator)' : '';
   return [
-    { name: 'fence.started', node, failover: id, message: `${nodeName(record.by)} fences ${node}${asked}` },
+    {
+      name: 'fence.started',
+      node,
+      failover: id,
+      message: `${nodeName(record.by)} is fencing ${node}${asked}`,
+    },
   ];
 }
 
 function letInEvents(node: string, old: LetIn | undefined, { who, since }: LetIn): readonly EventFields[] {
   if (old?.since === since) return [];
-  const message = `${node} is let in${byWhom({ who })}: its fences of before count no more`;
+  const message = `${node} was admitted${byWhom({ who })}; its earlier fences no longer count toward the limit`;
   return [{ name: 'node.let-in', node, message }];
 }
 
@@ -176,18 +192,23 @@ function partsEvent(
   nodeName: (id: NodeId) => string,
 ): EventFields | undefined {
   if (sameParts(old?.partial, partial)) return undefined;
-  // When the whole service ends, its parts are no news.
+  // When the whole service stops, its resources are not reported separately.
   if (state !== 'started' && partial.length === 0) return undefined;
   const about = { service, node: nodeName(owner) };
   const down = partial.map((part) => `${part.resource} (${part.why})`).join(', ');
   return partial.length === 0
-    ? { ...about, name: 'service.whole', message: `${service}: everything of it runs again` }
-    : { ...about, name: 'service.partial', message: `${service} runs without ${down}`, data: { partial } };
+    ? { ...about, name: 'service.whole', message: `all resources of ${service} are running again` }
+    : {
+        ...about,
+        name: 'service.partial',
+        message: `${service} is running without ${down}`,
+        data: { partial },
+      };
 }
 
 /**
- * Tells the failover that brought a service to its node: the last fence of its last owner, until the service is moved again. It is
- * looked up once for each node, as that goes through the whole ledger.
+ * Returns a lookup for the failover that brought a service to its node, which is the last fence of its previous owner.
+ * The result is cached for each node because finding it scans the whole ledger.
  */
 function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefined {
   const found = new Map<NodeId, string | undefined>();
@@ -202,79 +223,90 @@ function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefine
 function directiveEvents(
   key: string,
   old: DirectiveRecord | null | undefined,
-  word: DirectiveRecord,
+  directive: DirectiveRecord,
   nodeName: (id: NodeId) => string,
 ): readonly EventFields[] {
-  const who = byWhom(word);
+  const who = byWhom(directive);
   const id = restrictedNode(key);
-  if (isRebootKey(key)) return rebootEvents(nodeName(id), old, word);
-  if ((old?.on ?? false) === word.on) return [];
+  if (isRebootKey(key)) return rebootEvents(nodeName(id), old, directive);
+  if ((old?.on ?? false) === directive.on) return [];
   if (id !== 0) {
     const node = nodeName(id);
-    return word.on
-      ? [{ name: 'node.standby', node, message: `${node} is put in standby${who}: its services move away` }]
-      : [{ name: 'node.online', node, message: `the standby of ${node} is ended${who}` }];
+    return directive.on
+      ? [
+          {
+            name: 'node.standby',
+            node,
+            message: `${node} was put in standby${who}; its services will move to other nodes`,
+          },
+        ]
+      : [{ name: 'node.online', node, message: `${node} was taken out of standby${who}` }];
   }
   if (key === LOCK) {
-    return word.on
-      ? [{ name: 'cluster.locked', message: `the cluster is locked${who}: nothing is started` }]
-      : [{ name: 'cluster.unlocked', message: `the cluster is unlocked${who}` }];
+    return directive.on
+      ? [{ name: 'cluster.locked', message: `the cluster was locked${who}; no services are started` }]
+      : [{ name: 'cluster.unlocked', message: `the cluster was unlocked${who}` }];
   }
-  return word.on
-    ? [{ name: 'cluster.maintenance', message: `maintenance${who} begins: all services are left alone` }]
-    : [{ name: 'cluster.maintenance-over', message: `maintenance is over${who}` }];
+  return directive.on
+    ? [
+        {
+          name: 'cluster.maintenance',
+          message: `maintenance mode was enabled${who}; all services are unmanaged`,
+        },
+      ]
+    : [{ name: 'cluster.maintenance-over', message: `maintenance mode was disabled${who}` }];
 }
 
 function rebootEvents(
   node: string,
   old: DirectiveRecord | null | undefined,
-  word: DirectiveRecord,
+  directive: DirectiveRecord,
 ): readonly EventFields[] {
   const before = old?.on === true ? old.reboot : undefined;
-  const who = byWhom(word);
-  if (!word.on) {
+  const who = byWhom(directive);
+  if (!directive.on) {
     if (before === undefined || before.failed !== undefined) return [];
     const message =
-      word.reboot !== undefined
-        ? `${node} has been booted: its standby ends`
-        : `the reboot of ${node} is called off${who}`;
+      directive.reboot !== undefined
+        ? `${node} has rebooted and is no longer in standby`
+        : `reboot of ${node} was canceled${who}`;
     return [{ name: 'node.online', node, message }];
   }
-  const { failed, told, reset } = word.reboot ?? {};
+  const { failed, told, reset } = directive.reboot ?? {};
   if (failed !== undefined) {
     if (before?.failed === failed) return [];
-    const message = `${node} is not ${reset === undefined ? 'rebooted' : 'reset'}: ${failed}`;
+    const message = `${reset === undefined ? 'reboot' : 'reset'} of ${node} was aborted: ${failed}`;
     return [{ name: 'node.reboot-failed', node, message }];
   }
   if (told !== undefined) {
     if (before?.told !== undefined && before.failed === undefined) return [];
-    const what = reset === undefined ? 'leaves the cluster and reboots' : 'is fenced';
-    return [{ name: 'node.reboots', node, message: `${node} is empty: it ${what}` }];
+    const what = reset === undefined ? 'leaving the cluster to reboot' : 'being fenced';
+    return [{ name: 'node.reboots', node, message: `${node} has no services left and is ${what}` }];
   }
   if (before !== undefined && before.failed === undefined && before.reset === reset) return [];
-  const asked = word.who === '' ? '' : `, as ${word.who} asked`;
+  const asked = directive.who === '' ? '' : ` (requested by ${directive.who})`;
   const what =
     reset === undefined
-      ? `is to reboot${asked}: its services move away`
-      : `is to be reset when it is empty: ${reset}`;
+      ? `will reboot after its services have moved${asked}`
+      : `will be reset after its services have moved: ${reset}`;
   return [{ name: 'node.standby', node, message: `${node} ${what}` }];
 }
 
-/** Changes of the configuration between two states of the ledger, as events. */
 function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): readonly EventFields[] {
   const { version, digest, by, why, changing } = record;
   const data = { version, digest };
-  const of = `version ${version} of cluster.xml`;
+  const label = `cluster.xml version ${version}`;
   const events: EventFields[] = [];
   if (old?.digest !== digest) {
     const reason = why === '' ? '' : `: ${why}`;
-    const message = `${of} (${shortDigest(digest)}) is in force, by ${by}${reason}`;
+    const message = `${label} (${shortDigest(digest)}) was applied by ${by}${reason}`;
     events.push({ name: 'config.in-force', message, data });
   }
   const left = new Set(changing.map(({ service }) => service));
   for (const { service, what } of old?.changing ?? []) {
     if (left.has(service)) continue;
-    const message = `${service} ${what === 'removed' ? 'is removed' : 'follows'}: ${of}`;
+    const message =
+      what === 'removed' ? `${service} was removed by ${label}` : `${label} was applied to ${service}`;
     events.push({ name: what === 'removed' ? 'config.removed' : 'config.followed', service, message, data });
   }
   return events;

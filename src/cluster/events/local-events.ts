@@ -1,4 +1,4 @@
-/** Events of resources on this node. Pure. */
+/** Events for the resources on this node. */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
@@ -8,13 +8,13 @@ const DONE = { start: 'started', stop: 'stopped' } as const;
 type PartState = Extract<LocalEvent, { type: 'part' }>['state'];
 
 /** Events of an independent resource, while the rest of the service keeps running. */
-const PART: Readonly<Record<PartState, readonly [name: EventFields['name'], words: string]>> = {
-  restarting: ['resource.recovering', 'is restarted alone'],
-  leaving: ['resource.leaving', 'failed and is not critical: it is stopped'],
-  restored: ['resource.recovered', 'runs again'],
-  stopped: ['resource.left-stopped', 'is left stopped'],
-  retried: ['resource.retried', 'did not start and is tried again'],
-  'may-run': ['resource.may-run', 'could not be stopped and may run'],
+const PART: Readonly<Record<PartState, readonly [name: EventFields['name'], text: string]>> = {
+  restarting: ['resource.recovering', 'is being restarted independently'],
+  leaving: ['resource.leaving', 'is not critical and is being stopped after a failure'],
+  restored: ['resource.recovered', 'is running again'],
+  stopped: ['resource.left-stopped', 'stays stopped'],
+  retried: ['resource.retried', 'failed to start and will be retried'],
+  'may-run': ['resource.may-run', 'failed to stop and may still be running'],
 };
 
 export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, node: string): EventFields {
@@ -35,7 +35,7 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
       return { ...about, name, message, data: { resource } };
     }
     case 'degraded': {
-      const words = reason === '' ? 'is well again' : `runs, but: ${reason}`;
+      const words = reason === '' ? 'is healthy again' : `is degraded: ${reason}`;
       return {
         ...about,
         name: reason === '' ? 'resource.well' : 'resource.degraded',
@@ -47,14 +47,14 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
       const { op, phase, ms } = event;
       const data = { resource, ms };
       if (phase === 'begin') {
-        const message = `${op} of ${resource} (${service}) on ${node}`;
+        const message = `${op === 'start' ? 'starting' : 'stopping'} ${resource} of ${service} on ${node}`;
         return { ...about, name: op === 'start' ? 'resource.starting' : 'resource.stopping', message, data };
       }
       if (phase === 'done') {
         const message = `${resource} of ${service} ${DONE[op]} on ${node} in ${Math.round(ms)} ms`;
         return { ...about, name: `resource.${DONE[op]}`, message, data };
       }
-      const message = `${op} of ${resource} (${service}) failed on ${node}: ${reason}`;
+      const message = `${resource} of ${service} failed to ${op} on ${node}: ${reason}`;
       return { ...about, name: `resource.${op}-failed`, message, data };
     }
   }

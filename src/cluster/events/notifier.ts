@@ -1,17 +1,17 @@
 /**
- * Sends events to programs and webhooks (`<notify>`), each in its order, and never holds up the cluster: what can't be
- * sent in time is dropped, counted and reported.
+ * Sends events to programs and webhooks (`<notify>`), in order for each target. It never blocks the cluster: events that
+ * cannot be sent in time are dropped, counted and reported.
  *
- * Events that all members know from the ledger are sent by the coordinator alone, so that a lost node is one
- * notification; events that only one node sees, by that node.
+ * Only the coordinator sends the events that derive from the ledger, so a lost node causes a single notification. Each
+ * node sends its own local events.
  */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
-import { alternatives } from '#src/conditions/advise.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalogue.ts';
+import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { harmless, oneLine } from '#src/config/harmless.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
@@ -26,7 +26,7 @@ export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly ports: {
     readonly clock: Clock;
     readonly commands: Commands;
-    /** Sender of webhooks; absent where there is no network but the cluster's. */
+    /** Absent in environments that have only the cluster network. */
     readonly webhooks?: Webhooks;
   };
 }
@@ -34,14 +34,14 @@ export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
 export interface Notifier {
   /** Call this when cluster.xml has been reloaded. */
   reloaded(): void;
-  /** Standing warnings: receivers that can't be reached. */
+  /** Warnings about the targets that are currently failing. */
   warnings(): readonly Condition[];
   stop(): void;
 }
 
-/** Events that wait for one receiver. */
+/** The most events that are queued for one target. */
 const LONGEST_QUEUE = 100;
-/** Pauses before a webhook is tried again: a failover often begins with a network that is down. */
+/** The delays before a webhook is retried. A failover often begins with a network outage. */
 const PAUSES_MS: readonly Millis[] = [2_000, 10_000];
 /** An event can precede its ledger record, so its conditions are read only after this delay. */
 const SETTLE_MS: Millis = 250;
@@ -99,8 +99,8 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     return receiver;
   }
 
-  function heard(event: ClusterEvent, scope: EventScope): void {
-    // Events about notifications are not sent: that would never end.
+  function enqueue(event: ClusterEvent, scope: EventScope): void {
+    // Sending events about notifications would cause an endless loop.
     if (stopped || event.name.startsWith('notify.')) return;
     if (scope === 'cluster' && !deps.isCoordinator()) return;
     for (const config of deps.config().notify ?? []) {
@@ -108,11 +108,11 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       const receiver = receiverOf(config);
       if (receiver.queue.length >= LONGEST_QUEUE) receiver.dropped += 1;
       else receiver.queue.push(event);
-      if (!receiver.busy) void tellAll(receiver);
+      if (!receiver.busy) void sendQueued(receiver);
     }
   }
 
-  async function tellAll(receiver: Receiver): Promise<void> {
+  async function sendQueued(receiver: Receiver): Promise<void> {
     receiver.busy = true;
     for (let event = receiver.queue.shift(); event !== undefined; event = receiver.queue.shift()) {
       const isProblem = codesOf(event).length > 0;
@@ -121,7 +121,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
       const { dropped } = receiver;
       receiver.dropped = 0;
-      const problem = await tell(receiver.config, {
+      const problem = await send(receiver.config, {
         cluster: deps.config().name,
         teller: deps.nodeName,
         dropped,
@@ -129,12 +129,12 @@ export function createNotifier(deps: NotifierDeps): Notifier {
         ...reportedBy(event, isProblem ? deps.conditions() : []),
       });
       if (problem !== undefined) receiver.dropped += dropped + 1;
-      judge(receiver, problem);
+      recordResult(receiver, problem);
     }
     receiver.busy = false;
   }
 
-  function judge(receiver: Receiver, problem: string | undefined): void {
+  function recordResult(receiver: Receiver, problem: string | undefined): void {
     const name = `notify ${shownTarget(receiver.config)}`;
     const before = receiver.problem;
     receiver.problem = problem;
@@ -144,16 +144,16 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       deps.emit({ name: 'notify.ok', message: `${name} works again` });
   }
 
-  /** Sends one notification; resolves with the problem, undefined on success. */
-  async function tell(config: NotifyConfig, notification: Notification): Promise<string | undefined> {
+  /** Sends one notification. Resolves with the error, or with undefined on success. */
+  async function send(config: NotifyConfig, notification: Notification): Promise<string | undefined> {
     if (config.kind === 'program') return run(config, notification);
     let problem = await post(config, notification);
     for (const wait of PAUSES_MS) {
-      if (problem === undefined || !problem.again || stopped) break;
+      if (problem === undefined || !problem.retry || stopped) break;
       await pause(deps.ports.clock, wait);
       problem = await post(config, notification);
     }
-    return problem?.words;
+    return problem?.message;
   }
 
   async function run(
@@ -169,13 +169,13 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     });
     switch (outcome.kind) {
       case 'exited':
-        return outcome.code === 0 ? undefined : `it exited with ${outcome.code}`;
+        return outcome.code === 0 ? undefined : `the program exited with code ${outcome.code}`;
       case 'signalled':
-        return `it was killed by ${outcome.signal}`;
+        return `the program was killed by ${outcome.signal}`;
       case 'timed-out':
-        return `it did not end within ${timeout / 1000} s, and was killed`;
+        return `the program timed out after ${timeout / 1000} s and was killed`;
       case 'cancelled':
-        return 'it was cancelled';
+        return 'the program was canceled';
       case 'not-started':
         return outcome.reason;
     }
@@ -184,17 +184,18 @@ export function createNotifier(deps: NotifierDeps): Notifier {
   async function post(
     { target, timeout }: NotifyConfig,
     notification: Notification,
-  ): Promise<{ readonly words: string; readonly again: boolean } | undefined> {
+  ): Promise<{ readonly message: string; readonly retry: boolean } | undefined> {
     const { webhooks } = deps.ports;
-    if (webhooks === undefined) return { words: 'there is no way to it here', again: false };
+    if (webhooks === undefined)
+      return { message: 'webhooks are not available in this environment', retry: false };
     const outcome = await webhooks.post(target, bodyOf(notification), timeout);
-    if (outcome.kind === 'failed') return { words: outcome.reason, again: true };
+    if (outcome.kind === 'failed') return { message: outcome.reason, retry: true };
     const { status } = outcome;
     if (status >= 200 && status < 300) return undefined;
-    return { words: `it answered with HTTP status ${status}`, again: status >= 500 || status === 429 };
+    return { message: `the server returned HTTP status ${status}`, retry: status >= 500 || status === 429 };
   }
 
-  const silence = deps.events.onEvent(heard);
+  const unsubscribe = deps.events.onEvent(enqueue);
 
   return {
     reloaded() {
@@ -209,12 +210,10 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       ),
     stop() {
       stopped = true;
-      silence();
+      unsubscribe();
     },
   };
 }
-
-// Content of a notification, for a program and for a webhook.
 
 function codesOf({ name }: ClusterEvent): readonly string[] {
   return REPORTS[name] ?? (isCode(name) ? [name] : []);
@@ -240,7 +239,7 @@ function reportedBy(
   return { severity: conditions[0]?.severity ?? EVENTS.get(name)?.level ?? 'info', conditions };
 }
 
-/** Whether a pattern fits the event: `fence.*` fits all names that begin so, `*` fits all. */
+/** Whether any pattern matches the event name. `fence.*` matches by prefix, and `*` matches every name. */
 function matches(patterns: readonly string[], name: string): boolean {
   return patterns.some(
     (pattern) =>
@@ -250,12 +249,12 @@ function matches(patterns: readonly string[], name: string): boolean {
   );
 }
 
-/** Notification as JSON, one line. */
+/** The notification as one line of JSON. */
 function bodyOf(notification: Notification): string {
   return harmless(`${JSON.stringify(notification)}\n`);
 }
 
-/** Variables for shell scripts, without the extra data of some events. Nothing else is in the environment. */
+/** The complete environment of a notification program. It omits the `data` of the event. */
 function environmentOf({
   cluster,
   teller,
@@ -277,17 +276,17 @@ function environmentOf({
     PICKET_SEVERITY: severity,
     PICKET_CONDITIONS: conditions.map(describe).join(' | '),
   };
-  // An agent's output may hold anything; no variable can hold a NUL, and a script hands it to a terminal or a mail.
+  // Agent output is arbitrary, but a variable cannot contain NUL, and scripts pass the value on to terminals and email.
   const clean = Object.entries(variables).map(([name, value]) => [name, oneLine(value)] as const);
   return { PATH, LC_ALL: 'C', ...Object.fromEntries(clean) };
 }
 
 /** The text of a warning includes its remedies, and those of a wait are in its endings. */
-function describe({ text, ends = [] }: Condition): string {
-  return ends.length === 0 ? text : `${text}; ends when: ${alternatives(ends).text}`;
+function describe({ kind, text, ends = [] }: Condition): string {
+  return kind === 'warning' || ends.length === 0 ? text : `${text}; ${endingText(ends)}`;
 }
 
-/** Target without the path of a URL, which is often the password to it. */
+/** Omits the path of a URL, which often contains a secret token. */
 function shownTarget({ kind, target }: NotifyConfig): string {
   return kind === 'program' ? target : `${new URL(target).origin}/...`;
 }

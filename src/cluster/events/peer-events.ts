@@ -1,4 +1,4 @@
-/** Events about the state of a peer, and about a new view. Pure. */
+/** Events for the state of a peer and for a new view. */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { took } from '#src/config/lengths-of-time.ts';
@@ -6,30 +6,30 @@ import type { Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
-/** `stoodStill`: how long this node itself did, just before. */
-export function peerEvent(change: PeerChange, node: string, self: string, stoodStill?: Millis): EventFields {
+/** `stalledFor`: how long this node itself was stalled just before the change. */
+export function peerEvent(change: PeerChange, node: string, self: string, stalledFor?: Millis): EventFields {
   const { to, renewed, silentFor, refused, deafFor } = change;
   const silent = Math.round(silentFor);
-  const words = {
-    unknown: `${node} has not been heard`,
-    up: renewed ? `${node} is up (a new start of its daemon)` : `${node} is up`,
-    late: `${node} is late: nothing heard for ${silent} ms`,
-    dead: `${node} is dead: nothing heard for ${silent} ms on any link`,
-    left: `${node} says that it has left`,
+  const messages = {
+    unknown: `no heartbeat received from ${node} yet`,
+    up: renewed ? `${node} is up (its daemon restarted)` : `${node} is up`,
+    late: `${node} is late: no heartbeat for ${silent} ms`,
+    dead: `${node} is dead: no heartbeat for ${silent} ms on any link`,
+    left: `${node} announced that it has left the cluster`,
   };
   if (refused) {
-    const message = `${node} is suspect: its host answers that no picketd listens there`;
+    const message = `${node} is suspect: its host is reachable, but picketd is not listening`;
     return { name: 'peer.suspect', node, message, data: { silentFor: silent } };
   }
   if (deafFor !== undefined) {
     const why =
-      stoodStill === undefined
-        ? `${self} hears it: the links pass one way only`
-        : `as ${self} stood still for ${took(stoodStill)}`;
-    const message = `${node} is ${to}: it has not heard ${self} for ${Math.round(deafFor)} ms, ${why}`;
+      stalledFor === undefined
+        ? `although ${self} receives its heartbeats (one-way link failure)`
+        : `because ${self} stalled for ${took(stalledFor)}`;
+    const message = `${node} is ${to}: it has received no heartbeat from ${self} for ${Math.round(deafFor)} ms, ${why}`;
     return { name: `peer.${to}`, node, message, data: { silentFor: silent, deafFor: Math.round(deafFor) } };
   }
-  return { name: `peer.${to}`, node, message: words[to], data: { silentFor: silent } };
+  return { name: `peer.${to}`, node, message: messages[to], data: { silentFor: silent } };
 }
 
 export function viewEvent({ epoch, members }: View, nodeName: (id: NodeId) => string): EventFields {

@@ -1,6 +1,6 @@
 /**
- * Tells whether a change of a peer's state is news. One that is heard and does not hear this node is up with each of its
- * heartbeats and late after it: that is told once.
+ * Determines whether a change in a peer's state is worth an event. A peer that does not receive this node's heartbeats
+ * alternates between up and late with each heartbeat that it sends, and that is reported only once.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';

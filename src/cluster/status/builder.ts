@@ -1,4 +1,4 @@
-/** Builds the document of `picket status` from the ledger and from what this node sees. Pure. */
+/** Builds the status document from the ledger and this node's own observations. */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type {
@@ -19,7 +19,7 @@ import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition, textFields } from '#src/conditions/catalog.ts';
+import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { wayBack } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
@@ -52,30 +52,30 @@ export interface StatusInput
   readonly version: string;
   readonly configDigest?: string;
   readonly leaving: boolean;
-  /** ms since the node was confirmed off; undefined when it was not. */
+  /** The time since the node was confirmed off; undefined if it was not. */
   readonly offFor: (node: NodeId) => Millis | undefined;
   readonly quorum: { readonly quorate: boolean; readonly reason: string };
-  /** Links that this node can't use yet, and why. */
+  /** The links that this node cannot use yet, with the reasons. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** Progress of a migration that began at `since` (wall-clock ms); undefined while that is not known. */
+  /** The progress of a migration that began at `since` (wall-clock ms); undefined while it is unknown. */
   readonly progress?: (service: string, since: Millis) => MigrationProgressStatus | undefined;
-  /** Longest time that the migration of a service may take, ms; undefined when it can't migrate. */
+  /** The migration timeout of a service; undefined if the service cannot migrate. */
   readonly longest?: (service: ServiceConfig) => Millis | undefined;
-  /** Nodes whose daemon restarts; wall-clock ms. */
+  /** The nodes that are restarting their daemon. Times are wall-clock ms. */
   readonly holds?: readonly { readonly node: NodeId; readonly since: Millis; readonly until: Millis }[];
-  /** Time since when this node doubts its view, wall-clock ms. */
+  /** When this node's view became unconfirmed, wall-clock ms. */
   readonly doubtSince?: Millis | undefined;
   readonly leavers?: readonly Condition[];
   readonly waits?: readonly Condition[];
   readonly witness?: WitnessStatus | undefined;
-  /** Faults of fence devices that this node has found itself. */
+  /** The fence device faults that this node has detected. */
   readonly devices: OwnDevices;
   readonly configFile?: string;
   readonly watchdog?: WatchdogStatus | undefined;
   readonly warnings: readonly Condition[];
-  /** Since when a warning with that text stands; undefined where that is not known. */
+  /** When the warning with this text first appeared; undefined if that is unknown. */
   readonly sinceOf?: (text: string) => Millis | undefined;
-  /** Services left on a node in standby, from the coordinator; undefined on other members. */
+  /** The services that remain on a node in standby; undefined except on the coordinator. */
   readonly left?: ((node: NodeId) => Left) | undefined;
 }
 
@@ -88,8 +88,8 @@ export function buildStatus(input: StatusInput): StatusDocument {
     ? lost.length === 0
       ? held.length === 0
         ? directiveReason(ledger)
-        : `${held.join(', ')}: the daemon restarts, and is waited for`
-      : `${lost.join(', ')} lost and not fenced yet`
+        : `waiting for the daemon on ${held.join(', ')} to restart`
+      : `waiting for ${lost.join(', ')} to be fenced`
     : input.quorum.reason;
   const conditions = [...allWaits(input), ...allWarnings(input)];
   return {
@@ -127,23 +127,35 @@ function allWaits(input: StatusInput): readonly Condition[] {
   const { view, doubtSince } = input;
   return [
     ...startUpWaits(input),
-    // Put leaving before the operators' directives: systemd shows the first wait while the daemon ends.
+    // Leaving comes before the directives, because systemd shows the first wait while the daemon stops.
     ...(input.leavers ?? []),
     ...directiveWaits(input),
     ...(input.waits ?? []),
     ...holdWaits(input),
     ...(doubtSince === undefined ? [] : [condition('view.unconfirmed', { since: doubtSince })]),
-    ...(view === undefined ? [] : fenceWaits(input)),
+    ...(view === undefined ? [] : fenceWaits(input).map((wait) => withoutEarlyConfirmation(wait, input))),
     ...migrationWaits(input),
     ...waitsOfServices(input),
   ];
 }
 
+/**
+ * A mistaken `picket confirm-down` can corrupt data, so it is not offered while fencing proceeds normally. Fencing cannot
+ * proceed without quorum, or while it is held back without a deadline.
+ */
+function withoutEarlyConfirmation(wait: Condition, { quorum }: StatusInput): Condition {
+  const isScheduled = hasCode(wait, 'fence.delayed') && typeof wait.until === 'number';
+  if (!quorum.quorate || !(isScheduled || hasCode(wait, 'fence.running'))) return wait;
+  const ends = (wait.ends ?? []).filter(
+    ({ steps }) => !steps.some((step) => step.condition?.kind === 'node-is-off'),
+  );
+  return { ...wait, ends, steps: ends.flatMap(({ steps }) => steps) };
+}
 function allWarnings(input: StatusInput): readonly Condition[] {
   return [
     ...unstoredWarnings(input),
     ...falseFenceWarnings(input),
-    ...strangerWarnings(input),
+    ...joinWarnings(input),
     ...deviceWarnings(input),
     ...restrictionWarnings(input),
     ...input.warnings,
@@ -155,8 +167,8 @@ function allWarnings(input: StatusInput): readonly Condition[] {
   });
 }
 
-/** Warnings about nodes that are alive and can't be understood. Where one is waited for, the wait says so. */
-function strangerWarnings(input: StatusInput): readonly Condition[] {
+/** Warnings about nodes that are alive but cannot join. For a lost node, its wait reports this instead. */
+function joinWarnings(input: StatusInput): readonly Condition[] {
   const { config, view, ledger } = input;
   if (view === undefined) return [];
   return config.nodes.flatMap(({ id, name }) => {
@@ -240,7 +252,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
   };
 }
 
-/** Why the node is in its standing; of one that is away, also how it comes back. */
+/** The reason for a node's standing and, if the node is offline, how it rejoins. */
 function whyAway(
   { id, name, addresses }: NodeConfig,
   input: StatusInput,
@@ -254,7 +266,7 @@ function whyAway(
     on: nameOfNode(input.config.nodes, input.self),
   };
   const boots = standing === 'fenced' || isToReboot(standbyDirective(input.ledger, id));
-  const back = advise`${wayBack(name, boots)}; whether it can be reached: ${ping}`;
+  const back = advise`${wayBack(name, boots)}. To test connectivity, run: ${ping}`;
   const { text, steps } = why === '' ? back : advise`${why}; ${back}`;
   return { why: text, summary: why, steps };
 }
@@ -302,8 +314,8 @@ function migrationField(
 ): Pick<ServiceStatus, 'migration'> {
   if (migration === undefined) return {};
   const { to, by, since } = migration;
-  const far = progress?.(id, since) ?? { percent: null, words: '' };
-  return { migration: { to: nameOfNode(config.nodes, to), by, since, ...far } };
+  const current = progress?.(id, since) ?? { percent: null, words: '' };
+  return { migration: { to: nameOfNode(config.nodes, to), by, since, ...current } };
 }
 
 function failuresField({ notTo = [] }: ServiceEntry, config: ClusterConfig): Pick<ServiceStatus, 'notTo'> {
@@ -319,9 +331,10 @@ function migrationWaits({ config, ledger, progress, longest }: StatusInput): rea
   return config.services.flatMap((service) => {
     const entry = serviceEntry(ledger, service.id);
     if (entry?.migration === undefined) return [];
-    const far = progress?.(service.id, entry.migration.since);
+    const current = progress?.(service.id, entry.migration.since);
     return (
-      migrationWait(service.id, entry, far, longest?.(service), (id) => nameOfNode(config.nodes, id)) ?? []
+      migrationWait(service.id, entry, current, longest?.(service), (id) => nameOfNode(config.nodes, id)) ??
+      []
     );
   });
 }
@@ -343,7 +356,7 @@ function holdWaits(input: StatusInput): readonly Condition[] {
   });
 }
 
-/** Waits of single services. What holds up all of them is listed once: the fence, the lock, or the maintenance. */
+/** The waits of individual services. A fence, lock or maintenance that blocks all services is listed once instead. */
 function waitsOfServices(input: StatusInput): readonly Condition[] {
   const { view, ledger, config } = input;
   const isLost = lostAmong(config.nodes, ledger).length > 0;
@@ -355,7 +368,7 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   return serviceWaits({ ...input, members, elsewhere, entry });
 }
 
-/** Health checks of a node, and `unfence`. Absent without these in cluster.xml, and for a node that is no member. */
+/** The health checks of a member, including `unfence`. Absent if cluster.xml defines none. */
 function healthField({ config, ledger, view }: StatusInput, node: NodeId): Pick<NodeStatus, 'health'> {
   const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
   const names: (readonly [name: string, key: string])[] = config.health.map(({ name }) => [name, name]);
@@ -365,19 +378,19 @@ function healthField({ config, ledger, view }: StatusInput, node: NodeId): Pick<
   const record = healthRecord(ledger, node);
   const health = names.map(([name, key]): NodeHealth => {
     const state = record?.boot === boot ? record.checks[key] : undefined;
-    if (state === undefined) return { name, state: 'unknown', since: null, why: 'not looked at yet' };
+    if (state === undefined) return { name, state: 'unknown', since: null, why: 'not checked yet' };
     return { name, state: state.ok ? 'ok' : 'failing', since: state.since, why: state.why };
   });
   return { health };
 }
 
-/** Watchdog of a node as status shows it: this node's own state, or the terms that another one has published. Pure. */
+/** The state of this node's own watchdog, or the terms that another node has published. */
 function watchdogField({ self, ledger, watchdog }: StatusInput, node: NodeId): Pick<NodeStatus, 'watchdog'> {
   if (node === self) return watchdog === undefined ? {} : { watchdog };
   const terms = watchdogTerms(ledger, node);
-  // Terms of an earlier boot are about a watchdog that ended with it.
+  // Terms from an earlier boot describe a watchdog that no longer runs.
   if (terms === undefined || terms.boot !== nodeRecord(ledger, node).incarnation?.boot) return {};
   const { armed, timeout } = terms;
-  const why = armed ? '' : `not armed: see picket status there`;
+  const why = armed ? '' : 'not armed; for details, run picket status on that node';
   return { watchdog: { armed, timeout: armed ? timeout : null, fed: null, why } };
 }

@@ -1,4 +1,4 @@
-/** Operators' restrictions in status: who ordered them and when, and what waits for their end. Pure. */
+/** The directives in the status: who issued them and when, and what they are blocking. */
 
 import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
@@ -23,27 +23,30 @@ import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
 export interface DirectiveStatusInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
-  /** Services left on a node in standby, as the coordinator sees it; undefined on other members. */
+  /** The services that remain on a node in standby; undefined except on the coordinator. */
   readonly left?: ((node: NodeId) => Left) | undefined;
 }
 
-/** Fields that are absent when nothing restricts. */
+/** Each field is absent unless its directive is active. */
 export function directiveFields({
   ledger,
 }: Pick<DirectiveStatusInput, 'ledger'>): Pick<StatusDocument, 'locked' | 'maintenance'> {
   const lock = directive(ledger, LOCK);
   const maintenance = directive(ledger, MAINTENANCE);
-  return { ...(lock && { locked: said(lock) }), ...(maintenance && { maintenance: said(maintenance) }) };
+  return {
+    ...(lock && { locked: issuedBy(lock) }),
+    ...(maintenance && { maintenance: issuedBy(maintenance) }),
+  };
 }
 
 export function standbyField(ledger: Ledger, node: NodeId): Pick<NodeStatus, 'standby' | 'reboot'> {
-  const word = standbyDirective(ledger, node);
+  const record = standbyDirective(ledger, node);
   const reboot = directive(ledger, rebootKey(node));
   return {
-    ...(word && { standby: said(word) }),
+    ...(record && { standby: issuedBy(record) }),
     ...(reboot && {
       reboot: {
-        ...said(reboot),
+        ...issuedBy(reboot),
         failed: reboot.reboot?.failed ?? null,
         ...(reboot.reboot?.reset !== undefined && { reset: reboot.reboot.reset }),
       },
@@ -51,7 +54,7 @@ export function standbyField(ledger: Ledger, node: NodeId): Pick<NodeStatus, 'st
   };
 }
 
-/** Why nothing is started; empty when no directive forbids it. */
+/** Why no services are started; empty if no directive prevents that. */
 export function directiveReason(ledger: Ledger): string {
   const maintenance = directive(ledger, MAINTENANCE);
   if (maintenance !== undefined) return maintenanceText(maintenance);
@@ -63,20 +66,20 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Condition[
   const { config, ledger } = input;
   const waits: Condition[] = [];
   const maintenance = directive(ledger, MAINTENANCE);
-  if (maintenance !== undefined) waits.push(condition('cluster.maintenance', said(maintenance)));
+  if (maintenance !== undefined) waits.push(condition('cluster.maintenance', issuedBy(maintenance)));
   const lock = directive(ledger, LOCK);
-  if (lock !== undefined) waits.push(condition('cluster.locked', said(lock)));
+  if (lock !== undefined) waits.push(condition('cluster.locked', issuedBy(lock)));
   for (const { id, name } of config.nodes) {
     const reboot = directive(ledger, rebootKey(id));
     if (reboot !== undefined)
       waits.push(rebootWait(name, reboot, nodeRecord(ledger, id).standing, fenceElsewhere(id, input)));
-    const word = standbyDirective(ledger, id);
-    if (word !== undefined) waits.push(...standbyWaits(id, name, word, input));
+    const record = standbyDirective(ledger, id);
+    if (record !== undefined) waits.push(...standbyWaits(id, name, record, input));
   }
   return waits;
 }
 
-/** Restrictions that hold nothing up now, and are easily forgotten: frozen services, and standbys with nothing left to move. */
+/** Directives that block nothing now and are easily forgotten: frozen services, and standby nodes that are drained. */
 export function restrictionWarnings(input: DirectiveStatusInput): readonly Condition[] {
   const { config, ledger } = input;
   const frozen = config.services.flatMap(({ id }) => {
@@ -93,10 +96,14 @@ export function restrictionWarnings(input: DirectiveStatusInput): readonly Condi
     }),
   );
   const standbys = config.nodes.flatMap(({ id, name }): readonly Condition[] => {
-    const word = standbyDirective(ledger, id);
-    if (word === undefined || word.reboot !== undefined || standbyWaits(id, name, word, input).length > 0)
+    const record = standbyDirective(ledger, id);
+    if (
+      record === undefined ||
+      record.reboot !== undefined ||
+      standbyWaits(id, name, record, input).length > 0
+    )
       return [];
-    return [condition('node.standby', { node: name, ...said(word) })];
+    return [condition('node.standby', { node: name, ...issuedBy(record) })];
   });
   return [...frozenBy, ...standbys];
 }
@@ -107,11 +114,11 @@ function standbyWaits(
   { since }: DirectiveRecord,
   { config, ledger, left }: DirectiveStatusInput,
 ): readonly Condition[] {
-  // Only the coordinator knows what can move; the others see what is still there.
-  const there = config.services.filter(
+  // Only the coordinator can determine which services can move. Other members list all that remain.
+  const remaining = config.services.filter(
     ({ id, only }) => only !== node && serviceEntry(ledger, id)?.owner === node,
   );
-  const { moving, stays } = left?.(node) ?? { moving: there.map(({ id }) => id), stays: [] };
+  const { moving, stays } = left?.(node) ?? { moving: remaining.map(({ id }) => id), stays: [] };
   return [
     ...(moving.length === 0 ? [] : [condition('standby.draining', { node: name, ids: moving, since })]),
     ...stays.map(({ service, why, ends }) =>
@@ -120,11 +127,11 @@ function standbyWaits(
   ];
 }
 
-function said({ who, since }: DirectiveRecord): Said {
+function issuedBy({ who, since }: DirectiveRecord): Said {
   return { who, since };
 }
 
-/** The fence of a node, typed at another member: no node fences itself. */
+/** The command that fences a node. It must run on another member, because a node cannot fence itself. */
 function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput): Step {
   const { nodes } = config;
   const other = nodes.find(({ id }) => id !== node && nodeRecord(ledger, id).standing === 'member');
@@ -132,8 +139,8 @@ function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput):
   return { ...picket('fence', name), ...(other && { on: other.name }) };
 }
 
-function rebootWait(name: string, word: DirectiveRecord, standing: NodeStanding, fence: Step): Condition {
-  const { who, since, reboot } = word;
+function rebootWait(name: string, record: DirectiveRecord, standing: NodeStanding, fence: Step): Condition {
+  const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
   const facts = { node: name, who, since, isReset, fence };
   if (reboot?.failed !== undefined) return condition('reboot.failed', { ...facts, cause: reboot.failed });

@@ -1,4 +1,4 @@
-/** `picket explain`: where a service could run and why, and what it waits for, as the coordinator sees it. */
+/** `picket explain`: the coordinator's view of where a service can run, why, and what it is waiting for. */
 
 import type { ExplainResult } from '#src/api/types/commands.ts';
 import type { Explanation } from '#src/api/types/status.ts';
@@ -17,7 +17,7 @@ export interface ExplainDeps {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
-/** `service`: an id, or a name for `service:NAME`, or else for `vm:NAME`. */
+/** `service` is an ID, or a name that is tried as `service:NAME` and then as `vm:NAME`. */
 export function explainService({ services, domains, nodes }: ExplainDeps, service: string): ExplainResult {
   const nodeName = (node: NodeId): string => nameOfNode(nodes, node);
   const id = service.includes(':') ? service : `service:${service}`;
@@ -33,7 +33,7 @@ export function explainService({ services, domains, nodes }: ExplainDeps, servic
     const entry = services.index.entry(one.id);
     const owner = entry?.owner ?? 0;
     const why = entry === undefined ? advise`` : whyOf(one.id, entry, nodes);
-    // A running service would take its group along; one that waits goes where its group is.
+    // A running service would move together with its group, whereas a waiting one joins its group.
     const ranks = services.ranks(one.id, { withGroup: owner !== 0 });
     return {
       service: one.id,
@@ -60,16 +60,20 @@ function rulesOf(
   nodeName: (id: NodeId) => string,
 ): readonly string[] {
   const domain = domains.find(({ name }) => name === service.domain);
-  const exclusive = { 0: '', 1: 'exclusive: alone on its node', 2: 'exclusive="2": rather on an empty node' };
+  const exclusive = {
+    0: '',
+    1: 'exclusive: runs alone on its node',
+    2: 'exclusive="2": prefers an empty node',
+  };
   return [
     service.only === undefined ? '' : `the instance of ${service.instanceOf} on ${nodeName(service.only)}`,
     domain === undefined ? '' : domainRule(domain, nodeName),
     service.depend.length === 0 ? '' : dependRule(service),
     exclusive[service.exclusive],
-    service.keepApart === undefined ? '' : `kept apart from all others of group ${service.keepApart}`,
+    service.keepApart === undefined ? '' : `kept apart from the other services in group ${service.keepApart}`,
     service.keepTogether === undefined
       ? ''
-      : `kept together with all others of group ${service.keepTogether}`,
+      : `kept together with the other services in group ${service.keepTogether}`,
     service.needs.length === 0 ? '' : `needs ${service.needs.join(', ')}`,
     service.priority === 0 ? '' : `priority ${service.priority}`,
     service.weight === 1 ? '' : `weight ${service.weight}`,
@@ -89,5 +93,5 @@ function domainRule(domain: FailoverDomain, nodeName: (id: NodeId) => string): s
 
 function dependRule({ depend, dependMode }: ServiceConfig): string {
   const ids = depend.join(', ');
-  return dependMode === 'hard' ? `depends on ${ids}, on the same node` : `depends on ${ids} for its start`;
+  return dependMode === 'hard' ? `depends on ${ids} on the same node` : `depends on ${ids} only to start`;
 }

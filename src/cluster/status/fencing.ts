@@ -1,4 +1,4 @@
-/** Whether each node could be fenced now, and which devices prevent it, for status. Pure. */
+/** Determines whether each node can be fenced now, and which devices prevent it. */
 
 import type { NodeFencing } from '#src/api/types/fencing-status.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
@@ -13,7 +13,7 @@ import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
-/** Device checks of the answering node itself: fresher than its record in the ledger. */
+/** This node's own device checks, which are more recent than its record in the ledger. */
 export interface OwnDevices {
   readonly faults: readonly DeviceFault[];
   readonly looked: (node: string, label: string) => boolean;
@@ -28,7 +28,7 @@ export interface FencingInput {
   readonly configFile?: string;
 }
 
-interface Complaint extends DeviceFault {
+interface ReportedFault extends DeviceFault {
   readonly by: string;
 }
 
@@ -36,45 +36,48 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   const proven = lastFenceTest(input.ledger, target.id);
   const fenced = (armed: NodeFencing['armed'], why: string): NodeFencing => ({ armed, why, proven });
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
-  // Without a view this node fences nobody, whatever it had begun before.
+  // Without a view, this node does not fence, even if it had begun to.
   const fence = input.view === undefined ? undefined : currentFence(input.ledger, target.id);
-  if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing it fails: ${fence.lastError}`);
+  if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing failed: ${fence.lastError}`);
   const failed = failedFence(target.id, input.ledger);
   if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
   const others = present(input).filter(({ id }) => id !== target.id);
-  if (others.length === 0) return { ...fenced('no', 'no other node is here to fence it'), alone: true };
+  if (others.length === 0) return { ...fenced('no', 'no other node is available to fence it'), alone: true };
   const able = others.filter((from) => target.fence.some((method) => works(method, from, target, input)));
-  const why = complaintsOf(target, others, input).map(
-    ({ by, device, why: words }) => `${by} can't use ${device}: ${words}`,
+  const why = faultsFor(target, others, input).map(
+    ({ by, device, why: reason }) => `${by} cannot use ${device}: ${reason}`,
   );
-  const isLeft = target.fence.some(({ self }) => self === true) && !isResetByItself(target, input);
-  if (isLeft) why.push('its own watchdog is not armed');
+  const lacksWatchdog = target.fence.some(({ self }) => self === true) && !canSelfFence(target, input);
+  if (lacksWatchdog) why.push('its own watchdog is not armed');
   if (able.length < others.length) return fenced(able.length === 0 ? 'no' : 'partly', why.join('; '));
-  const unknown = others.some(({ id }) => id === input.self) && !hasLooked(target, input);
+  const unknown = others.some(({ id }) => id === input.self) && !hasChecked(target, input);
   if (unknown)
-    return fenced('unknown', fence === undefined ? 'its devices are looked at soon' : 'it is being fenced');
-  // All can fence it, but perhaps not by every method.
+    return fenced(
+      'unknown',
+      fence === undefined ? 'its fence devices have not been checked yet' : 'it is being fenced',
+    );
+  // Every node can fence the target, though some methods may be failing.
   return fenced('yes', why.join('; '));
 }
 
-/** The fence that failed until an operator confirmed that the node is off, as long as the node is away. */
+/** The fence that kept failing until an operator confirmed the node down, for as long as the node is offline. */
 function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   if (nodeRecord(ledger, id).standing !== 'fenced') return undefined;
   const last = lastFenceOf(ledger, id)?.record;
   return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
 }
 
-/** One for each device that doesn't work, with the nodes that find it so. */
+/** One warning for each failing device, naming the nodes from which it fails. */
 export function deviceWarnings(input: FencingInput): readonly Condition[] {
   const all = present(input).flatMap((from) => faultsOf(from, input));
   const same = Map.groupBy(all, ({ node, device, why }) => `${device} of ${node}\n${why}`);
-  return [...same.values()].flatMap((complaints): readonly Condition[] => {
-    const [first] = complaints;
+  return [...same.values()].flatMap((reports): readonly Condition[] => {
+    const [first] = reports;
     if (first === undefined) return [];
     const { node, device, why } = first;
-    const from = complaints.map(({ by }) => by).join(' and ');
-    const since = Math.min(...complaints.map((one) => one.since));
-    // A node that is being fenced, or away, has nothing to try out.
+    const from = reports.map(({ by }) => by).join(' and ');
+    const since = Math.min(...reports.map((one) => one.since));
+    // A fence test is not possible for a node that is offline or being fenced.
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
     const { view, configFile } = input;
     return [
@@ -92,13 +95,16 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
   });
 }
 
-/** Nodes of the view; without a view only this node. */
+/** The members of the view, or only this node if there is no view. */
 function present({ config, view, self }: FencingInput): readonly NodeConfig[] {
   const members = view?.members.map(({ id }) => id) ?? [self];
   return config.nodes.filter(({ id }) => members.includes(id));
 }
 
-function faultsOf(from: NodeConfig, { config, ledger, self, devices }: FencingInput): readonly Complaint[] {
+function faultsOf(
+  from: NodeConfig,
+  { config, ledger, self, devices }: FencingInput,
+): readonly ReportedFault[] {
   const faults = from.id === self ? devices.faults : deviceFaults(ledger, from.id);
   return faults.map((fault) => {
     // The recorded reason states that the node is alive, which no longer holds once the node is known to be off.
@@ -109,27 +115,27 @@ function faultsOf(from: NodeConfig, { config, ledger, self, devices }: FencingIn
   });
 }
 
-function complaintsOf(
+function faultsFor(
   target: NodeConfig,
   others: readonly NodeConfig[],
   input: FencingInput,
-): readonly Complaint[] {
+): readonly ReportedFault[] {
   return others.flatMap((from) => faultsOf(from, input)).filter(({ node }) => node === target.name);
 }
 
 function works(method: FenceMethod, from: NodeConfig, target: NodeConfig, input: FencingInput): boolean {
-  if (method.self === true) return isResetByItself(target, input);
+  if (method.self === true) return canSelfFence(target, input);
   const needed = fenceDevices(target).filter((listed) =>
     method.devices.some((device) => sameDevice(device, listed.device)),
   );
   const labels = new Set(needed.map(({ label }) => label));
-  return !complaintsOf(target, [from], input).some(({ device }) => labels.has(device));
+  return !faultsFor(target, [from], input).some(({ device }) => labels.has(device));
 }
 
-function isResetByItself({ id }: NodeConfig, { ledger }: FencingInput): boolean {
+function canSelfFence({ id }: NodeConfig, { ledger }: FencingInput): boolean {
   return countedOn(ledger, id) !== undefined;
 }
 
-function hasLooked(target: NodeConfig, { devices }: FencingInput): boolean {
+function hasChecked(target: NodeConfig, { devices }: FencingInput): boolean {
   return fenceDevices(target).every(({ label }) => devices.looked(target.name, label));
 }

@@ -1,4 +1,4 @@
-/** Services as a node without a view shows them: what it knows may be out of date, so none is called started. Pure. */
+/** A node without a view may have outdated information, so it reports every service as unknown. */
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';

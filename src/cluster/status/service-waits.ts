@@ -1,4 +1,4 @@
-/** Waits of services for status: for a node that can take them, or for others that have to stop before. Pure. */
+/** The waits of services: for a node that can run them, or for other services to stop first. */
 
 import { cleanUp, needsCleaning } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
@@ -20,18 +20,18 @@ import { unsteadyWait } from './unsteady.ts';
 export interface ServiceWaitsInput {
   readonly config: ClusterConfig;
   readonly members: readonly NodeId[];
-  /** Name of the coordinator when that is another node. */
+  /** The name of the coordinator, if that is another node. */
   readonly elsewhere?: string | undefined;
   /** Wall clock. */
   readonly now: Millis;
   readonly entry: (service: string) => ServiceEntry | undefined;
   /** Why a service is not placed, from the coordinator; undefined on other members. */
   readonly unplaced: (service: string) => string | undefined;
-  /** Next start of a service that has failed on every node, from the coordinator: when (wall-clock ms) and where. */
+  /** The next start attempt of a service that has failed on every node, from the coordinator. */
   readonly nextTry?: ((service: string) => NextTry | undefined) | undefined;
-  /** Nodes that could take the service if they were not in standby, from the coordinator. */
+  /** The nodes that could run the service if they were not in standby, from the coordinator. */
   readonly keptByStandby?: ((service: string) => readonly string[]) | undefined;
-  /** Why the stop, or the restart in place, of a service waits, from the coordinator. */
+  /** Why the stop or local restart of a service is delayed, from the coordinator. */
   readonly stopWaits?: ((service: string) => string | undefined) | undefined;
   /** Path of cluster.xml on this node. */
   readonly configFile?: string | undefined;
@@ -42,46 +42,46 @@ export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
     const below = dependencyWait(service, input);
     const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
     const place = below.length > 0 ? below : placed(service, input);
-    const unsteady = unsteadyWait(service, input.entry(service.id), input);
-    return [...(place.length === 0 ? unsteady : place), ...stopWait(service, input)];
+    const flapping = unsteadyWait(service, input.entry(service.id), input);
+    return [...(place.length === 0 ? flapping : place), ...stopWait(service, input)];
   });
   return [...single, ...undecided(input)];
 }
 
-/** Time that a service may wait for its turn before that is worth a line. */
+/** A service may be queued for this long before the wait is reported. */
 const USUAL_MS: Millis = 5_000;
 
-/** Entry of a service that is to be started; undefined for all others. */
+/** The entry of a service that is waiting to be started; otherwise undefined. */
 function toStart(
   { id, only }: ServiceConfig,
   { members, entry }: ServiceWaitsInput,
 ): ServiceEntry | undefined {
-  const its = entry(id);
-  const isMissed = only === undefined || members.includes(only);
-  return its?.state === 'stopped' && its.owner === 0 && !its.held && isMissed ? its : undefined;
+  const record = entry(id);
+  const isExpected = only === undefined || members.includes(only);
+  return record?.state === 'stopped' && record.owner === 0 && !record.held && isExpected ? record : undefined;
 }
 
-/** Wait for services on which this one depends, and which somebody has disabled: they don't start by themselves. */
+/** The wait for dependencies that an operator has disabled or stopped, and that will not start automatically. */
 function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const off = service.depend.filter((id) => {
     const needed = input.entry(id);
     return needed !== undefined && needsEnable(needed);
   });
-  const its = toStart(service, input);
-  if (its === undefined || off.length === 0) return [];
+  const record = toStart(service, input);
+  if (record === undefined || off.length === 0) return [];
   const how = off.map((id) => {
     const other = input.entry(id);
     const known = other && turnedOff(other);
     return known ?? (other?.state === 'disabled' ? 'disabled' : 'stopped by an operator');
   });
   const cause = [...new Set(how)].join(' and ');
-  return [condition('service.dependency-off', { service: service.id, ids: off, cause, since: its.since })];
+  return [condition('service.dependency-off', { service: service.id, ids: off, cause, since: record.since })];
 }
 
-/** A failed start, as a member knows it that does not place services itself. */
+/** A failed start, as reported by a member other than the coordinator. */
 function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
-  const its = toStart(service, input);
-  const failed = its && failedStarts(its, input.config);
+  const record = toStart(service, input);
+  const failed = record && failedStarts(record, input.config);
   if (failed === undefined) return [];
   return [
     condition('service.start-failed', {
@@ -93,18 +93,18 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
   ];
 }
 
-/** Services that wait for something that only the coordinator knows. */
+/** The services that are waiting for a reason that only the coordinator has. */
 function undecided(input: ServiceWaitsInput): readonly Condition[] {
   const { elsewhere, now, config } = input;
   if (elsewhere === undefined) return [];
   const waiting = config.services.flatMap((service) => {
-    const its = toStart(service, input);
-    return its === undefined ||
-      its.failedOn.length > 0 ||
-      now - its.since < USUAL_MS ||
+    const record = toStart(service, input);
+    return record === undefined ||
+      record.failedOn.length > 0 ||
+      now - record.since < USUAL_MS ||
       dependencyWait(service, input).length > 0
       ? []
-      : [{ id: service.id, since: its.since }];
+      : [{ id: service.id, since: record.since }];
   });
   if (waiting.length === 0) return [];
   const since = Math.min(...waiting.map((one) => one.since));
@@ -128,11 +128,11 @@ function failedStarts(
 
 function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const { members, config, entry, unplaced, nextTry, keptByStandby } = input;
-  // An instance whose node is away is not reported as waiting: nobody misses it.
+  // An instance that is bound to an offline node is not expected to run.
   if (service.only !== undefined && !members.includes(service.only)) return [];
   const why = unplaced(service.id);
-  const its = entry(service.id);
-  if (why === undefined || its === undefined) return [];
+  const record = entry(service.id);
+  if (why === undefined || record === undefined) return [];
   const next = nextTry?.(service.id);
   const facts = {
     service: service.id,
@@ -141,11 +141,11 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
     retries: next !== undefined,
     configFile: input.configFile,
   };
-  const failed = next && failedStarts(its, config);
+  const failed = next && failedStarts(record, config);
   if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
   const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
   const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
-  return [condition('service.no-node', { ...facts, cause: why, nodes, standby, since: its.since })];
+  return [condition('service.no-node', { ...facts, cause: why, nodes, standby, since: record.since })];
 }
 
 function stopWait(
@@ -156,13 +156,13 @@ function stopWait(
   const since = entry(id)?.since;
   if (why === undefined || since === undefined) return [];
   const isStart = entry(id)?.state === 'starting';
-  const cause = entry(id)?.state === 'recovering' ? `; it has to: ${entry(id)?.why}` : '';
+  const cause = entry(id)?.state === 'recovering' ? `; reason for the recovery: ${entry(id)?.why}` : '';
   if (isStart) return [condition('service.start-delayed', { service: id, cause: why, since })];
   const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
-    const its = entry(dependent);
-    if (its === undefined || its.owner !== entry(id)?.owner) return [];
-    if (needsCleaning(its)) return [advise`${dependent}: ${cleanUp(dependent, its, config.nodes)}`];
-    return its.frozen ? [toRun(picket('thaw', dependent))] : [];
+    const record = entry(dependent);
+    if (record === undefined || record.owner !== entry(id)?.owner) return [];
+    if (needsCleaning(record)) return [advise`${dependent}: ${cleanUp(dependent, record, config.nodes)}`];
+    return record.frozen ? [toRun(picket('thaw', dependent))] : [];
   });
   return [condition('service.stop-delayed', { service: id, cause: `${why}${cause}`, remedies, since })];
 }

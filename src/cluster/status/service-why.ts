@@ -1,4 +1,4 @@
-/** Why a service is in its state, for the table of services: an operator who wants it down is named, with the way back. Pure. */
+/** The reason for a service's state in the table of services. If an operator stopped it, this adds who, and how to start it. */
 
 import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -19,20 +19,23 @@ export function serviceWhy(
 ): ReturnType<typeof whyOf> {
   const off = turnedOff(entry);
   if (off !== undefined)
-    return { text: `${off}; to start it: ${commandLine(picket('enable', id))}`, steps: [] };
-  const below = entry.state === 'stopped' ? depend : [];
-  for (const other of below) {
-    const its = serviceEntry(ledger, other);
-    if (its === undefined || !needsEnable(its)) continue;
-    const off = turnedOff(its) ?? its.state;
-    return { text: `needs ${other}, which is ${off}: ${commandLine(picket('enable', other))}`, steps: [] };
+    return { text: `${off}; to start it, run: ${commandLine(picket('enable', id))}`, steps: [] };
+  const dependencies = entry.state === 'stopped' ? depend : [];
+  for (const other of dependencies) {
+    const dependency = serviceEntry(ledger, other);
+    if (dependency === undefined || !needsEnable(dependency)) continue;
+    const off = turnedOff(dependency) ?? dependency.state;
+    return {
+      text: `depends on ${other}, which is ${off}; run: ${commandLine(picket('enable', other))}`,
+      steps: [],
+    };
   }
   return whyOf(id, entry, config.nodes);
 }
 
-/** `disabled by root`; undefined unless an operator wants the service down, and is known to. */
+/** `disabled by root`; undefined unless the entry records the operator's stop or disable command. */
 export function turnedOff({ state, held, told }: ServiceEntry): string | undefined {
   if (told === undefined) return undefined;
   if (state === 'disabled' && told.verb === 'disable') return `disabled${byWhom(told)}`;
-  return held && state === 'stopped' ? `stopped${byWhom(told)} until the cluster changes` : undefined;
+  return held && state === 'stopped' ? `stopped${byWhom(told)} until the next cluster change` : undefined;
 }

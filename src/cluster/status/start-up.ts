@@ -1,4 +1,4 @@
-/** Why a node has no view yet, for status: which nodes it waits for, and what ends that. Pure. */
+/** Why a node has no view yet: the nodes that it is waiting for, and how the wait ends. */
 
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import {
@@ -29,7 +29,7 @@ export interface StartUpInput extends Omit<Sight, 'config'> {
   readonly view: View | undefined;
   readonly ledger: Ledger;
   readonly peers: readonly PeerView[];
-  /** Why this node can't store its ledger now. */
+  /** Why this node cannot write its ledger. */
   readonly unstored?: string | undefined;
   /** When the last view of this daemon ended, wall-clock ms. */
   readonly viewEnded?: Millis | undefined;
@@ -40,7 +40,7 @@ export interface StartUpInput extends Omit<Sight, 'config'> {
   };
 }
 
-/** A node that joins is in after a few seconds. */
+/** Joining normally takes a few seconds. */
 const USUAL_MS: Millis = 10_000;
 
 export function startUpWaits(input: StartUpInput): readonly Condition[] {
@@ -66,31 +66,32 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
   };
   if (decision.decision.kind === 'wait-initdead') {
     const until = Math.max(since + decision.decision.patience, now);
-    // Before that it is not known whether they have power: nobody is asked to confirm anything yet.
-    const dark = missing.filter((id) => signOfPower(id, input) === undefined);
+    // The power state of the missing nodes is unknown until initdead expires, so no confirmation is offered yet.
+    const unpowered = missing.filter((id) => signOfPower(id, input) === undefined);
     const after = decision.decision.alone
-      ? 'that time is over: this node then goes on alone'
-      : dark.length === 0
+      ? 'the wait expires and this node continues alone'
+      : unpowered.length === 0
         ? ''
-        : `after that time, a person has made sure that ${namesOf(dark, input)} is off`;
-    const ends = [joined([appears(missing, input), advise`${after}`], '; or ')];
-    // No time is named at which nothing happens.
+        : `the wait expires and an operator confirms that ${namesOf(unpowered, input)} is powered off`;
+    const ends = [joined([untilJoined(missing, input), advise`${after}`], '; or ')];
+    // The deadline is omitted if nothing happens when it expires.
     return [condition('view.missing-nodes', { ...facts, until: after === '' ? null : until, ends })];
   }
   const down = joined(
     missing.map((id) => confirmByHand(id, input)),
     '; ',
   );
-  return [condition('view.missing-nodes', { ...facts, ends: [appears(missing, input), down] })];
+  return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
 }
 
-/** End of the wait for missing nodes. One that is heard and can't be understood appears when the reason is gone. */
-function appears(missing: readonly NodeId[], input: StartUpInput): Advice {
+/** How the wait for missing nodes ends. A node that is alive but cannot join does so once the cause is removed. */
+function untilJoined(missing: readonly NodeId[], input: StartUpInput): Advice {
   const reasons = missing.map((id) => signOfPower(id, input)?.wayOut ?? advise``);
   const unexplained = missing.filter((_, index) => reasons[index]?.text === '');
-  const isDark = (id: NodeId): boolean => input.silent?.has(id) === true && input.booting?.has(id) !== true;
-  const how = unexplained.some(isDark) ? ': switch it on, or see to its cables and the switch' : '';
-  const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} appears${how}`;
+  const isUnreachable = (id: NodeId): boolean =>
+    input.silent?.has(id) === true && input.booting?.has(id) !== true;
+  const how = unexplained.some(isUnreachable) ? ' (power it on, or check its cables and the switch)' : '';
+  const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} joins${how}`;
   return joined([mendOwnLinks(input), ...reasons, others], '; ');
 }
 

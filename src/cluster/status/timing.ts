@@ -1,4 +1,4 @@
-/** The part of status for `picket status --timing`. Pure. */
+/** The part of the status that `picket status --timing` shows. */
 
 import type { TimingStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';

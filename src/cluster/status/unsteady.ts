@@ -1,4 +1,4 @@
-/** Services that start and do not stay up, for status. Pure. */
+/** The status of flapping services, which start and then fail repeatedly. */
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -12,7 +12,7 @@ import { pausedUntil, unsteadyNow } from '#src/resources/unsteady.ts';
 
 type Named = (id: number) => string;
 
-/** Number of restarts: with a limit in cluster.xml, only those that count against it. */
+/** The number of restarts. If cluster.xml sets a limit, only the restarts that count toward it are included. */
 export function restartsField(
   service: ServiceConfig | undefined,
   entry: ServiceEntry,
@@ -27,7 +27,7 @@ export function restartsField(
   return { restarts, unsteady: { node: nodeName(node), since, count, last, why } };
 }
 
-/** Where a service does not stay up, and why: `on n1: no such folder`; of each node the last failure. */
+/** The nodes on which a service keeps failing, and the last error on each of them. */
 export function unsteadyWords(
   { failedOn }: Pick<ServiceEntry, 'failedOn'>,
   { node, count, why }: Unsteady,
@@ -41,17 +41,17 @@ export function unsteadyWords(
   ]);
   const everywhere = members.every((id) => failures.has(id));
   const nodes = [...failures.keys()];
-  const where = everywhere && nodes.length > 1 ? 'any node' : nodes.map(nodeName).join(' and ');
-  const reasons = Map.groupBy(failures, ([, words]) => words);
+  const where = everywhere && nodes.length > 1 ? 'every node' : nodes.map(nodeName).join(' and ');
+  const reasons = Map.groupBy(failures, ([, text]) => text);
   const each = [...reasons].map(
-    ([words, same]) => `on ${same.map(([id]) => nodeName(id)).join(' and ')}: ${words}`,
+    ([text, same]) => `on ${same.map(([id]) => nodeName(id)).join(' and ')}: ${text}`,
   );
-  const often = `it has failed ${count} times${last === '' && reasons.size > 1 ? '' : `, the last time${last}`}`;
+  const frequency = `it has failed ${count} times${last === '' ? '' : `, most recently${last}`}`;
   const because = reasons.size === 1 ? `: ${[...reasons.keys()].join()}` : `; ${each.join('; ')}`;
-  return { where: `on ${where}`, why: `${often}${because}`, everywhere };
+  return { where: `on ${where}`, why: `${frequency}${because}`, everywhere };
 }
 
-/** Wait of a service that fails again and again: since when, how often, why, and what a person can do. */
+/** The wait of a flapping service. */
 export function unsteadyWait(
   { id }: ServiceConfig,
   entry: ServiceEntry | undefined,
@@ -63,19 +63,19 @@ export function unsteadyWait(
 ): readonly Condition[] {
   const series = entry === undefined ? undefined : unsteadyNow(entry, now);
   if (entry === undefined || series === undefined) return [];
-  // An operator wants it down, or has to look at it first.
+  // An operator has stopped the service, or must clean it up first.
   if (entry.held || entry.state === 'failed' || entry.state === 'disabled') return [];
   const { node, last, since } = series;
   const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
-  const words = unsteadyWords(entry, series, nodeName, members, ` ${seconds} s ago`);
-  // That it runs now promises no end: it has done so each time.
+  const text = unsteadyWords(entry, series, nodeName, members, ` ${seconds} s ago`);
+  // A running service has no deadline, because it has also started before each earlier failure.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
-  // With its target the command is still right when the service has moved there by itself meanwhile.
+  // Naming the target keeps the command correct even if the service has already moved there automatically.
   const untried = members.filter(
     (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
   );
   const target = untried.length === 1 ? untried.map(nodeName) : [];
-  const facts = { service: id, where: words.where, cause: words.why, since, until, retries: until !== null };
-  return [condition('service.flapping', { ...facts, target: words.everywhere ? undefined : target })];
+  const facts = { service: id, where: text.where, cause: text.why, since, until, retries: until !== null };
+  return [condition('service.flapping', { ...facts, target: text.everywhere ? undefined : target })];
 }

@@ -1,4 +1,4 @@
-/** Nodes that are alive and can't store their ledger, mostly for a full disk: without them no view is formed. Pure. */
+/** Nodes that are alive but cannot write their ledger, usually because the disk is full. They prevent a view from forming. */
 
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -12,7 +12,7 @@ export interface UnstoredInput {
   readonly config: ClusterConfig;
   readonly self: NodeId;
   readonly peers: readonly PeerView[];
-  /** Why this node can't store its ledger. */
+  /** Why this node cannot write its ledger. */
   readonly unstored?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ function unstored({
   });
 }
 
-/** Waits while no view is active. */
+/** The waits while no view is active. */
 export function agreementWaits(input: UnstoredInput, since: Millis): readonly Condition[] {
   const full = unstored(input);
   if (full.length === 0) return [condition('view.agreeing', { since })];

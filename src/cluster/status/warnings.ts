@@ -40,6 +40,6 @@ function relayed(
 }
 
 /** Drops the warnings that the affected member has published itself, because its report is more accurate. */
-export function untold(found: readonly Condition[], told: readonly Condition[]): readonly Condition[] {
-  return found.filter(({ code, node }) => !told.some((one) => one.code === code && one.node === node));
+export function untold(found: readonly Condition[], published: readonly Condition[]): readonly Condition[] {
+  return found.filter(({ code, node }) => !published.some((one) => one.code === code && one.node === node));
 }

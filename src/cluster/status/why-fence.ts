@@ -1,4 +1,4 @@
-/** The last fence of a node, for `picket why`: what was known, what was done, how far it is, and the way out. Pure. */
+/** The last fence of a node for `picket why`: the observations, the actions, the progress and the remedies. */
 
 import type { Why } from '#src/api/types/status.ts';
 import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
@@ -23,7 +23,7 @@ function lastFence(node: NodeId, { ledger }: Pick<FenceInput, 'ledger'>): FenceR
   return lastFenceOf(ledger, node)?.record;
 }
 
-/** How far the fence of a lost node is. */
+/** The progress of fencing a lost node. */
 export function fenceProgress(node: NodeId, input: FenceInput): readonly string[] {
   const name = nameOf(node, input);
   const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
@@ -31,30 +31,30 @@ export function fenceProgress(node: NodeId, input: FenceInput): readonly string[
   if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   const fence = lastFence(node, input);
   if (fence === undefined) return [];
-  if (fence.attempts > 0) return [`fencing fails: ${fence.lastError}`, ...hosts];
+  if (fence.attempts > 0) return [`fencing failed: ${fence.lastError}`, ...hosts];
   return fence.state === 'waiting'
-    ? [`the fence waits: ${fence.lastError}`, ...hosts]
-    : ['fencing is under way'];
+    ? [`fencing is delayed: ${fence.lastError}`, ...hosts]
+    : ['fencing is in progress'];
 }
 
-/** What a person can do for a lost node; nothing while the fence may still succeed by itself. */
+/** The remedies for a lost node; empty while the fence may still succeed without intervention. */
 export function fenceWayOut(node: NodeId, input: FenceInput): readonly Advice[] {
   const name = nameOf(node, input);
   const sign = signOfLife(node, input);
-  if (sign !== undefined && sign.wayOut.text !== '') return [advise`${name} is let in when ${sign.wayOut}`];
+  if (sign !== undefined && sign.wayOut.text !== '') return [advise`${name} is admitted when ${sign.wayOut}`];
   const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
   const hasFailed = (lastFence(node, input)?.attempts ?? 0) > 0;
   if (hasMethod && !hasFailed) return [];
-  // What can harm nobody comes first.
-  const ways = [
+  // The safe remedies come first.
+  const remedies = [
     mendOwnLinks(input),
     correctFile(input),
     alternatives(byHand(node, lastFence(node, input), input)),
   ];
-  return ways.filter(({ text }) => text !== '');
+  return remedies.filter(({ text }) => text !== '');
 }
 
-/** What was known when the node was last lost, and what came of its fence, each with its time. */
+/** The history of the node's last loss and its fence. */
 export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'ledger'>): Why['known'] {
   const fence = lastFence(node, input);
   const name = nameOf(node, input);
@@ -66,36 +66,48 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
     return [{ at: confirmed.at, text: `${name} was ${isBack ? before?.why : joined}` }, ...back];
   }
   if (fence === undefined) return [];
-  const { began, ended, why = 'vanished', by, method, device = '', evidence, silence = {}, answered } = fence;
+  const {
+    began,
+    ended,
+    why = 'stopped responding',
+    by,
+    method,
+    device = '',
+    evidence,
+    silence = {},
+    answered,
+  } = fence;
   const silent = Object.entries(silence).map(([link, ms]) =>
-    ms === null ? `${link}: never heard` : `${link}: silent for ${(ms / 1000).toFixed(1)} s`,
+    ms === null
+      ? `no heartbeat ever received on ${link}`
+      : `no heartbeat on ${link} for ${(ms / 1000).toFixed(1)} s`,
   );
   const host =
     answered === undefined || !(isSilent(fence) || fence.asked)
       ? []
       : [
-          `its host still answered ping at ${answered}: picketd stood still or was gone, or its datagrams got lost`,
+          `its host still replied to ping at ${answered}, so picketd had stalled or exited, or its packets were dropped`,
         ];
   if (fence.hostSilent === true && fence.alreadyOff !== true) host.push(silentHost(fence));
-  const lost = `${name} was ${fence.asked ? 'to be fenced' : 'lost'}: ${[why, ...silent, ...host].join('; ')}`;
+  const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[why, ...silent, ...host].join('; ')}`;
   const facts = [{ at: began, text: lost }];
   if (ended === null) return facts;
-  const tool = [method, device].filter((word) => word !== '').join('/');
+  const tool = [method, device].filter((part) => part !== '').join('/');
   const done =
     fence.state === 'called-off'
-      ? `the fence of ${name} was called off: ${evidence}`
+      ? `fencing of ${name} was canceled: ${evidence}`
       : fence.alreadyOff === true
-        ? `${name} had no power when ${nameOf(by, input)} looked: ${evidence}`
+        ? `${nameOf(by, input)} found ${name} already powered off: ${evidence}`
         : `${nameOf(by, input)} fenced ${name}${tool === '' ? '' : ` with ${tool}`}: ${evidence}`;
   const back = isBack && since > ended ? [{ at: since, text: `${name} is a member: ${joined}` }] : [];
   return [...facts, { at: ended, text: done }, ...back];
 }
 
-/** What it means that neither ping nor, perhaps, the fence device got an answer. */
+/** The possible causes if the host, and perhaps also its fence device, did not respond. */
 function silentHost(fence: FenceRecord): string {
   return isMute(fence)
-    ? 'neither its host nor its fence device answered: they had no power, or the network to both was cut'
-    : 'its host answered no ping either: it had no power, had crashed, or its network was cut';
+    ? 'its host and its fence device were both unreachable (power or network failure)'
+    : 'its host did not reply to ping (power failure, crash or network failure)';
 }
 
 export function nameOf(id: NodeId, { config }: Pick<FenceInput, 'config'>): string {

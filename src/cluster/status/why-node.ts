@@ -1,13 +1,13 @@
-/** Why a node is a member, lost, fenced, away or waiting, and what to do about it. Pure. */
+/** Explains why a node is a member, lost, fenced, offline or waiting, and what to do about it. */
 
 import type { StatusDocument, Why } from '#src/api/types/status.ts';
 import { type Sight, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { byWhom, isToReboot, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
-import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
-import { wayBack } from '#src/conditions/remedies.ts';
+import { endingText, wayBack } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
@@ -21,24 +21,24 @@ export interface WhyInput extends Sight {
   /** Path of cluster.xml on this node. */
   readonly configFile: string;
   readonly ledger: Ledger;
-  /** What this node shows now. */
+  /** The current status of this node. */
   readonly status: StatusDocument;
-  /** Whether the service can move without a stop. */
+  /** Whether the service can be live-migrated. */
   readonly live: (service: ServiceConfig) => boolean;
 }
 
-/** Answer without what it is about. */
+/** An answer without its subject. */
 export interface Finding extends Pick<Why, 'is' | 'since' | 'because'> {
   readonly next: readonly Advice[];
 }
 
 export function whyNode(node: NodeConfig, input: WhyInput): Why {
-  const found = judge(node, input);
+  const found = explainNode(node, input);
   const waits = waitsOf(input.status);
-  // What is waited for with a command about this node: a reboot, too many fences, a node to be let in ...
+  // These waits suggest a command that involves the node, for example after a reboot or too many fences.
   const own = waits.filter(({ steps }) => steps.some((step) => isAbout(step, node.name)));
-  const known = new Set(found.next.flatMap(({ steps }) => steps.map(typed)));
-  const others = own.filter(({ steps }) => !steps.every((step) => known.has(typed(step))));
+  const known = new Set(found.next.flatMap(({ steps }) => steps.map(lineOf)));
+  const others = own.filter(({ steps }) => !steps.every((step) => known.has(lineOf(step))));
   return {
     about: 'node',
     name: node.name,
@@ -50,22 +50,23 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
   };
 }
 
-function judge(node: NodeConfig, input: WhyInput): Finding {
+function explainNode(node: NodeConfig, input: WhyInput): Finding {
   const { ledger, view, self } = input;
   const { id, name } = node;
   const { standing, since: at, why } = nodeRecord(ledger, id);
   const since = at === 0 ? null : at;
-  const blind = blindness(input);
+  const uncertain = blindness(input);
   const isHere = view?.members.some((one) => one.id === id) === true;
-  if (blind !== undefined && (id === self || isHere)) return { is: 'waits', since: null, ...blind };
-  if (blind !== undefined) {
-    const because = [...blind.because, `last known of ${name}: ${standing}`];
-    return { is: 'is unknown here', since: null, because, next: blind.next };
+  if (uncertain !== undefined && (id === self || isHere))
+    return { is: 'is waiting', since: null, ...uncertain };
+  if (uncertain !== undefined) {
+    const because = [...uncertain.because, `last known state of ${name}: ${standing}`];
+    return { is: 'is in an unknown state', since: null, because, next: uncertain.next };
   }
   const sign = id === self ? undefined : signOfLife(id, input);
   const alive = sign === undefined || sign.wayOut.text === '' ? [] : [sign];
   const found = { since, because: [why, ...alive.map(({ what }) => what)] };
-  const letIn = alive.map(({ wayOut }) => advise`it is let in when ${wayOut}`);
+  const admission = alive.map(({ wayOut }) => advise`it is admitted when ${wayOut}`);
   const back = wayBack(name, standing === 'fenced' || isToReboot(standbyDirective(ledger, id)));
   switch (standing) {
     case 'member':
@@ -73,7 +74,7 @@ function judge(node: NodeConfig, input: WhyInput): Finding {
     case 'lost': {
       const waiting = servicesOn(id, input.config, ledger).map((service) => service.id);
       const held =
-        waiting.length === 0 ? [] : [`${waiting.join(', ')} wait${one(waiting)} until it is fenced`];
+        waiting.length === 0 ? [] : [`${waiting.join(', ')} cannot fail over until ${name} is fenced`];
       return {
         is: 'is lost',
         since,
@@ -82,13 +83,13 @@ function judge(node: NodeConfig, input: WhyInput): Finding {
       };
     }
     case 'held':
-      return { is: 'restarts its daemon', ...found, next: [] };
+      return { is: 'is restarting its daemon', ...found, next: [] };
     case 'fenced':
-      return { is: 'is fenced', ...found, next: letIn.length > 0 ? letIn : [back] };
+      return { is: 'is fenced', ...found, next: admission.length > 0 ? admission : [back] };
     case 'left':
-      return { is: 'has left', ...found, next: letIn.length > 0 ? letIn : [back] };
+      return { is: 'is offline', ...found, next: admission.length > 0 ? admission : [back] };
     default:
-      return { is: 'was never here', ...found, next: letIn.length > 0 ? letIn : [back] };
+      return { is: 'has never joined', ...found, next: admission.length > 0 ? admission : [back] };
   }
 }
 
@@ -104,13 +105,13 @@ function member(
   const links = (shown?.links ?? [])
     .filter((link) => !link.up && !advised.some((warning) => warning.link === link.name))
     .map((link) => `${link.name} is down: ${link.reason}`);
-  const fencing = shown?.fencing?.armed === 'no' ? [`it could not be fenced now: ${shown.fencing.why}`] : [];
+  const fencing = shown?.fencing?.armed === 'no' ? [`it cannot be fenced: ${shown.fencing.why}`] : [];
   const standby = standbyDirective(ledger, id);
   // The answer explains the standby itself.
   const others = advised
     .filter((warning) => !hasCode(warning, 'node.standby'))
     .map(({ text, steps }) => ({ text, steps }));
-  // One that is to reboot is waited for, which says how that ends, and how it is called off.
+  // A pending reboot has its own wait, which explains how it ends and how to cancel it.
   if (standby === undefined || isToReboot(standby)) {
     const because = [...found.because, ...links, ...problems, ...fencing];
     return { is: 'is a member', since: found.since, because, next: others };
@@ -118,19 +119,24 @@ function member(
   return {
     is: 'is a member in standby',
     since: standby.since,
-    because: [`put there${byWhom(standby)}: it takes no services`, ...links, ...problems, ...fencing],
+    because: [
+      `it was put in standby${byWhom(standby)} and accepts no services`,
+      ...links,
+      ...problems,
+      ...fencing,
+    ],
     next: [backFromStandby(name, standby), ...others],
   };
 }
 
 /**
- * Why the answering node can't say how things are: without a view or quorum, its ledger tells of the past alone.
- * Undefined when it can.
+ * Why this node cannot report the current state: without a view or quorum, its ledger may be outdated. Undefined if it
+ * has both.
  */
 export function blindness({ view, status }: WhyInput): Pick<Finding, 'because' | 'next'> | undefined {
   if (view !== undefined && status.view?.quorate !== false) return undefined;
   const reason = status.view?.reason ?? '';
-  const why = view === undefined ? 'is in no view of the cluster' : `has no quorum (${reason})`;
+  const why = view === undefined ? 'has no view of the cluster' : `has no quorum (${reason})`;
   const waits = waitsOf(status).slice(0, MOST_WAITS);
   return { because: [`${status.node} ${why}`, ...waits.map(({ text }) => text)], next: waits.map(endOf) };
 }
@@ -138,17 +144,13 @@ export function blindness({ view, status }: WhyInput): Pick<Finding, 'because' |
 const MOST_WAITS = 3;
 
 function endOf({ ends = [], steps }: Condition): Advice {
-  return { text: `${ends[0]?.manual ? 'to end it,' : 'ends when:'} ${alternatives(ends).text}`, steps };
-}
-
-function one(all: readonly string[]): string {
-  return all.length === 1 ? 's' : '';
+  return { text: endingText(ends), steps };
 }
 
 function isAbout({ command, on }: Step, node: string): boolean {
   return command.includes(node) || on === node;
 }
 
-function typed({ command }: Step): string {
+function lineOf({ command }: Step): string {
   return command.join(' ');
 }

@@ -1,4 +1,4 @@
-/** Why a running service stays where it is, though its failover domain prefers another node. Pure. */
+/** Explains why a running service stays on its node although its failover domain prefers another one. */
 
 import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
@@ -28,29 +28,29 @@ export function whyNotHome(
   const domain = config.domains.find(({ name }) => name === service.domain);
   const home = domain && preferred(domain, entry.owner);
   const node = config.nodes.find(({ id }) => id === home);
-  // A frozen service moves nowhere, whatever its domain says.
+  // A frozen service never moves, regardless of its domain.
   if (domain === undefined || node === undefined || entry.frozen) return AT_HOME;
   const { name } = node;
   const prefers = `its failover domain prefers ${name}`;
   const { standing, since } = nodeRecord(ledger, node.id);
   if (standing !== 'member')
     return {
-      because: [`${prefers}, which is no member`],
-      next: [advise`about ${name}: ${picket('why', name)}`],
+      because: [`${prefers}, which is not a member`],
+      next: [advise`for details on ${name}, run: ${picket('why', name)}`],
     };
   const rank = explained?.nodes.find((one) => one.node === name);
   if (rank?.eligible === false) {
     const standby = standbyDirective(ledger, node.id);
-    const because = `${prefers}, which can't take it: ${summariesOf(rank).join('; ')}`;
+    const because = `${prefers}, which cannot run it: ${summariesOf(rank).join('; ')}`;
     return { because: [because], next: standby === undefined ? [] : [backFromStandby(name, standby)] };
   }
   const isLive = live(service);
   const stays = whyNoFailback(service, domain, entry, since, isLive);
-  if (stays === undefined) return { because: [`${prefers}: it moves back there by itself`], next: [] };
-  const way = isLive
-    ? advise`to bring it home as it runs: ${picket('migrate', service.id, name)}`
-    : advise`to bring it home, which stops it meanwhile: ${picket('relocate', service.id, name)}`;
-  return { because: [`${prefers}, and ${stays}`], next: [way] };
+  if (stays === undefined) return { because: [`${prefers}, so it will fail back automatically`], next: [] };
+  const move = isLive
+    ? advise`to move it back without downtime, run: ${picket('migrate', service.id, name)}`
+    : advise`to move it back, which restarts it, run: ${picket('relocate', service.id, name)}`;
+  return { because: [`${prefers}, but ${stays}`], next: [move] };
 }
 
 /** A released coordinator sends only the full reasons. */
@@ -58,7 +58,7 @@ export function summariesOf({ summaries, reasons }: Explanation['nodes'][number]
   return summaries ?? reasons.map(legacy.withoutCommands);
 }
 
-/** The best node of the domain, where that is better than the owner. */
+/** The most preferred node of the domain, if it ranks above the owner. */
 function preferred(domain: FailoverDomain, owner: number): number | undefined {
   const here = preferenceOf(owner, domain);
   const better = domain.members.filter(({ node }) => preferenceOf(node, domain) < here);
@@ -72,10 +72,11 @@ function whyNoFailback(
   memberSince: number,
   isLive: boolean,
 ): string | undefined {
-  if (domain.nofailback) return 'the domain has nofailback';
+  if (domain.nofailback) return 'the domain has nofailback set';
   if (service.autoFailback === 'off') return 'auto_failback is off';
-  if (entry.targetBy === 'operator' && memberSince <= entry.since) return 'an operator moved it here';
+  if (entry.targetBy === 'operator' && memberSince <= entry.since)
+    return 'an operator moved it to its current node';
   return service.autoFailback === 'live' && !isLive
-    ? 'auto_failback="live" moves only what can migrate'
+    ? 'auto_failback="live" only moves services that can be live-migrated'
     : undefined;
 }

@@ -1,4 +1,4 @@
-/** What operators have said that keeps Picket from acting on a service, and what ends it. Pure. */
+/** The directives that prevent Picket from acting on a service, and how to lift them. */
 
 import {
   byWhom,
@@ -21,7 +21,7 @@ export interface Restriction {
   readonly end: Advice;
 }
 
-/** `starts`: whether a start or a move is to follow, which a lock forbids. */
+/** `starts`: whether the service needs to start or move, which a lock prevents. */
 export function restrictions(
   id: string,
   { frozen, frozenBy }: ServiceEntry,
@@ -31,40 +31,40 @@ export function restrictions(
   const found: Restriction[] = [];
   const maintenance = directive(ledger, MAINTENANCE);
   if (maintenance !== undefined) {
-    const why = `the cluster is in maintenance${byWhom(maintenance)}: all services are left alone`;
-    found.push({ why, end: advise`to end the maintenance: ${picket('maintenance', 'off')}` });
+    const why = `the cluster was put in maintenance mode${byWhom(maintenance)}, so all services are unmanaged`;
+    found.push({ why, end: advise`to end maintenance mode, run: ${picket('maintenance', 'off')}` });
   }
   if (frozen) {
-    const why = `${operator(frozenBy)} froze it: Picket leaves it alone, and does not see whether it still runs`;
-    found.push({ why, end: advise`to have Picket care for it again: ${picket('thaw', id)}` });
+    const why = `${operator(frozenBy)} froze it, so Picket does not monitor or manage it`;
+    found.push({ why, end: advise`to resume management, run: ${picket('thaw', id)}` });
   }
   const lock = starts ? directive(ledger, LOCK) : undefined;
   if (lock !== undefined) {
-    const why = `the cluster is locked${byWhom(lock)}: nothing new is started`;
-    found.push({ why, end: advise`to end the lock: ${picket('unlock')}` });
+    const why = `the cluster is locked${byWhom(lock)}, so no services are started`;
+    found.push({ why, end: advise`to unlock the cluster, run: ${picket('unlock')}` });
   }
   return found;
 }
 
-/** How a node in standby takes services again. One that is to reboot does so by itself, and `online` calls that off. */
+/** How a standby ends. A standby for a reboot ends automatically, and `picket online` cancels the reboot. */
 export function backFromStandby(name: string, standby: DirectiveRecord): Advice {
   const online = picket('online', name);
   return isToReboot(standby)
-    ? advise`${name} takes services again when it has rebooted; to call the reboot off: ${online}`
-    : advise`to have ${name} take services again: ${online}`;
+    ? advise`${name} accepts services again after it has rebooted. To cancel the reboot, run: ${online}`
+    : advise`to take ${name} out of standby, run: ${online}`;
 }
 
-/** What has to run before the service can start. */
+/** Advice for the dependencies that must be running before the service can start. */
 export function below({ depend }: ServiceConfig, ledger: Ledger): readonly Advice[] {
   return depend.flatMap((other): readonly Advice[] => {
-    const its = serviceEntry(ledger, other);
-    if (its === undefined || its.state === 'started') return [];
-    return needsEnable(its)
-      ? [advise`it depends on ${other}: ${picket('enable', other)}`]
-      : [advise`it depends on ${other}, which does not run: ${picket('why', other)}`];
+    const dependency = serviceEntry(ledger, other);
+    if (dependency === undefined || dependency.state === 'started') return [];
+    return needsEnable(dependency)
+      ? [advise`to start its dependency ${other}, run: ${picket('enable', other)}`]
+      : [advise`to see why its dependency ${other} is not running, run: ${picket('why', other)}`];
   });
 }
 
-export function operator(said: { readonly who: string } | undefined): string {
-  return said === undefined || said.who === '' ? 'an operator' : said.who;
+export function operator(issued: { readonly who: string } | undefined): string {
+  return issued === undefined || issued.who === '' ? 'an operator' : issued.who;
 }

@@ -1,7 +1,6 @@
-/** Why a service runs where it does, or doesn't run, and what to do about it. Pure. */
+/** Explains why a service runs on its node, or why it is not running, and what to do about it. */
 
 import type { Explanation, Why } from '#src/api/types/status.ts';
-import { isCutOff } from '#src/cluster/fencing/signs-of-life.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
@@ -24,11 +23,11 @@ import { backFromStandby, below, operator, restrictions } from './why-restricted
 
 type Facts = Why['known'];
 
-/** `explained`: where it could go, from the coordinator; undefined when nobody could say. */
+/** `explained` is the coordinator's ranking of the nodes; undefined if the coordinator did not respond. */
 export function whyService(service: ServiceConfig, input: WhyInput, explained: Explanation | undefined): Why {
   const { ledger, status } = input;
   const entry = serviceEntry(ledger, service.id) ?? newEntry(service, status.at);
-  const found = judge({ service, entry, input, explained });
+  const found = explainState({ service, entry, input, explained });
   return { about: 'service', name: service.id, ...found, known: serviceFacts(entry, input) };
 }
 
@@ -39,21 +38,22 @@ interface Case {
   readonly explained: Explanation | undefined;
 }
 
-function judge(given: Case): Finding {
+function explainState(given: Case): Finding {
   const { entry, input } = given;
   const { owner, state, told } = entry;
   const where = owner === 0 ? '' : ` on ${nameOf(owner, input)}`;
-  const blind = blindness(input);
-  if (blind !== undefined) {
-    const because = [...blind.because, `last known: ${state}${where}`];
-    return { is: 'is unknown', since: null, because, next: blind.next };
+  const uncertain = blindness(input);
+  if (uncertain !== undefined) {
+    const because = [...uncertain.because, `last known state: ${state}${where}`];
+    return { is: 'is in an unknown state', since: null, because, next: uncertain.next };
   }
   if (needsCleaning(entry)) return stuck(given, where);
   if (mayRunOn(entry).some((node) => nodeRecord(input.ledger, node).standing === 'lost'))
     return orphaned(given);
   if (state === 'disabled')
     return off(given, 'is disabled', told?.verb === 'disable' ? `${operator(told)} disabled it` : entry.why);
-  if (entry.held) return off(given, 'is stopped', `${operator(told)} stopped it until the cluster changes`);
+  if (entry.held)
+    return off(given, 'is stopped', `${operator(told)} stopped it until the next cluster change`);
   const series = unsteadyNow(entry, input.status.at);
   if (series !== undefined && (owner !== 0 || state === 'recovering')) return unsteady(given, series);
   if (owner === 0) return waiting(given);
@@ -63,11 +63,11 @@ function judge(given: Case): Finding {
   return { is: `is ${state}${where}`, since: entry.since, because, next: [] };
 }
 
-/** An operator wants it down. */
+/** An operator has stopped or disabled the service. */
 function off({ service, entry, input }: Case, is: string, why: string): Finding {
   const { id } = service;
   const restricted = restrictions(id, entry, input.ledger, true);
-  const start = advise`to start it: ${picket('enable', id)}`;
+  const start = advise`to start it, run: ${picket('enable', id)}`;
   const next = [...restricted.map(({ end }) => end), ...below(service, input.ledger), start];
   return { is, since: entry.since, because: [why, ...restricted.map((one) => one.why)], next };
 }
@@ -80,97 +80,102 @@ function unsteady({ service: { id }, entry, explained, input }: Case, series: Un
     ? []
     : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);
   const target = others.length === 1 ? others.map(({ node }) => node) : [];
-  const move = others.length > 0 ? [advise`to move it: ${picket('relocate', id, ...target)}`] : [];
-  const mend = { text: 'once what makes it fail is mended, it stays up by itself', steps: [] };
-  const next = [mend, ...move, advise`to stop it: ${picket('disable', id)}`];
+  const move = others.length > 0 ? [advise`to move it, run: ${picket('relocate', id, ...target)}`] : [];
+  const fix = {
+    text: 'correct the cause of the failures; the service then recovers automatically',
+    steps: [],
+  };
+  const next = [fix, ...move, advise`to stop it, run: ${picket('disable', id)}`];
   return {
-    is: `does not stay up ${where}`,
+    is: `keeps failing ${where}`,
     since: series.since,
     because: [why],
     next,
   };
 }
 
-/** A stop that failed, or two copies: a person has to look. */
+/** A failed stop or a duplicate copy, which requires an operator. */
 function stuck({ service: { id }, entry, input }: Case, where: string): Finding {
   const { nodes } = input.config;
-  // In any other state the reason comes without the way out, which stands in `next`.
+  // For any other state, whyOf omits the remedy, which belongs in `next`.
   const why = whyOf(id, { ...entry, state: 'stopped' }, nodes).text;
-  const byHand = cleanUp(id, entry, nodes);
+  const cleanup = cleanUp(id, entry, nodes);
   const other = nodes.find((node) => node.id !== entry.owner && isMember(node.id, input));
   const name = nameOf(entry.owner, input);
   const fence =
     entry.state === 'failed' && other !== undefined
       ? [
-          advise`or fence ${name}, with all that runs there; on ${other.name}: ${{ ...picket('fence', name), on: other.name }}`,
+          advise`or fence ${name}, which also stops its other services. Run on ${other.name}: ${{ ...picket('fence', name), on: other.name }}`,
         ]
       : [];
-  const is = entry.state === 'failed' ? `has failed${where}` : 'is in error';
-  return { is, since: entry.since, because: [why], next: [byHand, ...fence] };
+  const is = entry.state === 'failed' ? `has failed${where}` : 'is in the error state';
+  return { is, since: entry.since, because: [why], next: [cleanup, ...fence] };
 }
 
-/** A node that may run it is lost: nobody else starts it before that one is proven off. */
+/** The service may still be running on a lost node, so it cannot start elsewhere until that node is confirmed off. */
 function orphaned({ service: { id }, entry, input, explained }: Case): Finding {
   const lost =
     mayRunOn(entry).find((node) => nodeRecord(input.ledger, node).standing === 'lost') ?? entry.owner;
   const name = nameOf(lost, input);
-  const ran =
-    entry.migration === undefined ? 'where it ran' : 'between which and another node it was migrating';
+  const ran = entry.migration === undefined ? 'it' : 'it was migrating, and';
   const restricted = restrictions(id, entry, input.ledger, true);
-  const taker = explained?.nodes.find(({ eligible, node }) => eligible && node !== name);
+  const successor = explained?.nodes.find(({ eligible, node }) => eligible && node !== name);
   const follows =
     restricted.length > 0
       ? restricted.map(({ why }) => why)
-      : taker === undefined
-        ? nobody(explained, name)
-        : [`${taker.node} takes it as soon as ${name} is fenced`];
-  // Behind a cut network it may run on, and this node can't know.
-  const isOutOfReach = input.silent?.has(lost) === true || isCutOff(input);
+      : successor === undefined
+        ? noEligibleNode(explained, name)
+        : [`it will start on ${successor.node} as soon as ${name} is fenced`];
   return {
-    is: isOutOfReach ? 'is down or out of reach' : 'is down',
+    is: 'is in an unknown state',
     since: nodeRecord(input.ledger, lost).since,
-    because: [`${name}, ${ran}, is lost`, ...follows, ...fenceProgress(lost, input)],
+    because: [
+      `${ran} may still be running on ${name}, which is lost and not fenced yet`,
+      ...follows,
+      ...fenceProgress(lost, input),
+    ],
     next: [...fenceWayOut(lost, input), ...restricted.map(({ end }) => end)],
   };
 }
 
-function nobody(explained: Explanation | undefined, lost: string): readonly string[] {
+function noEligibleNode(explained: Explanation | undefined, lost: string): readonly string[] {
   const others = explained?.nodes.filter(({ node }) => node !== lost) ?? [];
   if (others.length === 0) return [];
   const same = Map.groupBy(others, (rank) => summariesOf(rank).join(', '));
   const list = [...same]
     .map(([why, nodes]) => `${nodes.map(({ node }) => node).join(' and ')}: ${why}`)
     .join('; ');
-  return [`no ${lost === '' ? '' : 'other '}node can take it: ${list}`];
+  return [`no ${lost === '' ? '' : 'other '}node can run it: ${list}`];
 }
 
-/** It wants a node, and has none. */
+/** The service should be running but has no node. */
 function waiting(given: Case): Finding {
   const { service, entry, input, explained } = given;
   const { id } = service;
   const { ledger, config } = input;
   const restricted = restrictions(id, entry, input.ledger, true);
-  const rejected = explained?.nodes.every(({ eligible }) => !eligible) === true ? nobody(explained, '') : [];
+  const rejected =
+    explained?.nodes.every(({ eligible }) => !eligible) === true ? noEligibleNode(explained, '') : [];
   const because =
     restricted.length > 0
       ? restricted.map(({ why }) => why)
       : rejected.length > 0
         ? rejected
         : [explained?.waits ?? entry.why];
-  // What failed on the nodes is told with them.
+  // Failed starts are already reported for each node.
   const cause =
     entry.failedOn.length > 0 ? [] : causeText({ ...causeOf(entry), from: entry.lastOwner }, given);
   const nodes = config.nodes.flatMap(({ id: node, name }): readonly Advice[] => {
     const reasons = explained?.nodes.find((one) => one.node === name)?.reasons ?? [];
-    // Where something else is against the node as well, its return would not help.
+    // If the node has other objections too, bringing it back would not help.
     if (reasons.length !== 1) return [];
-    if (!isMember(node, input)) return [advise`about ${name}: ${picket('why', name)}`];
+    if (!isMember(node, input)) return [advise`for details on ${name}, run: ${picket('why', name)}`];
     const standby = standbyDirective(ledger, node);
     return standby === undefined ? [] : [backFromStandby(name, standby)];
   });
   const failed =
     entry.failedOn.length > 0
-      ? [advise`once the cause is mended: ${picket('enable', id)}`, correctFile(input, 'the service')]
+      ? [advise`correct the cause, then run: ${picket('enable', id)}`, correctFile(input, 'the service')]
       : [];
   return {
     is: 'is down',
@@ -185,30 +190,36 @@ function running({ service, entry, input, explained }: Case, where: string): Fin
   const { since } = entry;
   const { partial = [], choice } = entry;
   const parts = partial.map(({ resource, state, why }) =>
-    state === 'may-run' ? `${resource} may still run: ${why}` : `${resource} is down: ${why}`,
+    state === 'may-run' ? `${resource} may still be running: ${why}` : `${resource} is down: ${why}`,
   );
   const mayRun = partial.some(({ state }) => state === 'may-run');
-  const when = mayRun ? 'once it can be stopped, to start it again' : 'to start what is down';
+  const when = mayRun
+    ? 'when the resource can be stopped, restart it with'
+    : 'to start the stopped resources, run';
   const repair = partial.length > 0 ? [advise`${when}: ${picket('repair', id)}`] : [];
-  const chosen =
-    choice?.node === entry.owner
-      ? [...causeText(choice, { entry, input }), `${nameOf(choice.node, input)} was chosen: ${choice.rule}`]
-      : [entry.why];
+  const chosen = choice?.node === entry.owner ? choiceText(choice, { entry, input }) : [entry.why];
   const { unsteady: failure } = entry;
   const restarted =
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
-      ? [`it was restarted there as it had failed: ${failure.why}`]
+      ? [`it was restarted on the same node after a failure: ${failure.why}`]
       : [];
   const home = whyNotHome(service, entry, input, explained);
   const restricted = restrictions(id, entry, input.ledger, home.next.length > 0);
   return {
-    is: entry.frozen ? `counts as started${where}` : `runs${where}`,
+    is: entry.frozen ? `is assumed to be running${where}` : `is running${where}`,
     since,
     because: [...parts, ...restricted.map(({ why }) => why), ...restarted, ...chosen, ...home.because],
     next: [...restricted.map(({ end }) => end), ...repair, ...home.next],
   };
 }
 
+function choiceText(choice: Choice, given: Pick<Case, 'entry' | 'input'>): readonly string[] {
+  const name = nameOf(choice.node, given.input);
+  const cause = causeText(choice, given);
+  // The cause of a failback already names the node and explains why it is preferred.
+  const isFailback = given.entry.targetBy === 'failback' && cause.some((text) => mentions(text, name));
+  return isFailback ? cause : [...cause, `${name} was chosen: ${choice.rule}`];
+}
 function isMember(node: number, { view }: WhyInput): boolean {
   return view?.members.some(({ id }) => id === node) === true;
 }
@@ -220,22 +231,23 @@ function causeText(
 ): readonly string[] {
   const { initial, command, summary = cause } = facts;
   if (initial === true) return [];
-  if (command !== undefined) return [`${operator(entry.told)}: ${command}`];
-  // A proof that its former node is off does not name that node.
+  if (command !== undefined) return [`${operator(entry.told)} requested: ${command}`];
+  // Some causes, such as a fence result or a failback, do not name the previous node.
   const before = nameOf(from, input);
-  return [from === 0 || mentions(summary, before) ? summary : `${before}, where it ran: ${summary}`];
+  return [from === 0 || mentions(summary, before) ? summary : `it previously ran on ${before} (${summary})`];
 }
 
-/** What the ledger remembers of a service: who said what, why a node was chosen, what failed. */
+/** The history of a service in the ledger: operator commands, placement decisions and failures. */
 function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   const { told, frozenBy, frozen, choice, unsteady, failedOn, notTo = [], lastOwner, owner } = entry;
   const by = (who: string): string => (who === '' ? 'an operator' : who);
   const facts: Why['known'][number][] = [];
-  if (told !== undefined) facts.push({ at: told.at, text: `${by(told.who)}: ${told.verb}` });
-  if (frozen && frozenBy !== undefined) facts.push({ at: frozenBy.at, text: `${by(frozenBy.who)}: freeze` });
+  if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${by(told.who)}` });
+  if (frozen && frozenBy !== undefined)
+    facts.push({ at: frozenBy.at, text: `freeze requested by ${by(frozenBy.who)}` });
   if (choice !== undefined && choice.node === owner) facts.push(...choiceFacts(choice, input));
   if (unsteady !== undefined) {
-    const times = unsteady.total > 1 ? ` (${unsteady.total} times in all)` : '';
+    const times = unsteady.total > 1 ? ` (${unsteady.total} times in total)` : '';
     const text = `failed on ${nameOf(unsteady.node, input)}${times}: ${unsteady.why}`;
     facts.push({ at: unsteady.last, text });
   }
@@ -245,8 +257,8 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
       text: `failed on ${nameOf(failure.node, input)}: ${failureSummary(failure)}`,
     });
   for (const { node, at, why } of notTo)
-    facts.push({ at, text: `did not migrate to ${nameOf(node, input)}: ${why}` });
-  // The fence that it waits for, or that brought it here.
+    facts.push({ at, text: `migration to ${nameOf(node, input)} failed: ${why}` });
+  // Include the fence that the service is waiting for, or the one that moved it to its node.
   const gone = mayRunOn(entry).find((node) => nodeRecord(input.ledger, node).standing === 'lost');
   const left = gone ?? (lastOwner === owner ? 0 : lastOwner);
   const fence = fenceFacts(left, input).filter(
@@ -261,7 +273,7 @@ function choiceFacts({ node, at, rule, others, facts }: Choice, input: WhyInput)
     const why = facts === undefined ? legacy.withoutCommands(other.why) : other.why;
     return {
       at,
-      text: other.able ? `${name} could have taken it as well: ${why}` : `not ${name}: ${why}`,
+      text: other.able ? `${name} was also eligible: ${why}` : `${name} was not eligible: ${why}`,
     };
   });
   return [{ at, text: `${nameOf(node, input)} was chosen: ${rule}` }, ...rejected];

@@ -1,6 +1,6 @@
 /**
- * `picket why`: the cause and the next command for a service or a node. It reads the ledger, so every node says the same,
- * also after a restart; only where a service could go is asked of the coordinator.
+ * `picket why`: the cause and the next command for a service or a node. The answer comes from the ledger, so it is the same
+ * on every node and survives a restart. Only the ranking of nodes is requested from the coordinator.
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
@@ -17,7 +17,7 @@ import { migratable } from '#src/resources/migratable.ts';
 import { type WhyInput, whyNode } from './why-node.ts';
 import { whyService } from './why-service.ts';
 
-/** `control`: the node that answers. */
+/** `control` is the local node. */
 export async function answerWhy(
   control: Pick<ClusterControl, 'status' | 'explain'>,
   { agents, ports: { clock } }: { readonly agents: AgentRegistry; readonly ports: { readonly clock: Clock } },
@@ -28,19 +28,19 @@ export async function answerWhy(
 ): ReturnType<ClusterControl['why']> {
   const { ledger, activeView: view } = membership.agreement;
   const status = control.status();
-  const sight = { self: status.nodeId, peers: membership.peers(), view, ...watches.sight() };
+  const observations = { self: status.nodeId, peers: membership.peers(), view, ...watches.sight() };
   const live = (service: ServiceConfig): boolean => migratable(service, agents).can;
-  const input: WhyInput = { ...sight, config, configFile, ledger, status, live };
+  const input: WhyInput = { ...observations, config, configFile, ledger, status, live };
   const services = servicesNamed(input.config.services, name);
   const node = findNode(input.config.nodes, name);
   if (services.length === 0 && node === undefined)
-    return { code: 'NOSERVICE', message: nobody(input, name), owner: null, answers: [] };
+    return { code: 'NOSERVICE', message: notFound(input, name), owner: null, answers: [] };
   const [first] = services;
-  // Without a view nobody can say where a service could go; what the ledger has is told all the same.
+  // Without a view there is no coordinator to rank the nodes, but the ledger is still reported.
   const asked =
     first === undefined || view === undefined
       ? undefined
-      : await inTime(control.explain(first.instanceOf ?? first.id), clock);
+      : await withTimeout(control.explain(first.instanceOf ?? first.id), clock);
   const explained = (id: string): Explanation | undefined =>
     asked?.explanations.find(({ service }) => service === id);
   const answers: readonly Why[] = [
@@ -50,18 +50,18 @@ export async function answerWhy(
   return { code: 'SUCCESS', message: '', owner: null, answers };
 }
 
-/** Longest wait for the coordinator: in a failure it may be the one that is gone. */
-const ANSWER_WITHIN: Millis = 2_000;
+/** The coordinator may be the node that has failed, so the query needs a timeout. */
+const TIMEOUT_MS: Millis = 2_000;
 
-async function inTime<T>(answer: Promise<T>, clock: Clock): Promise<T | undefined> {
+async function withTimeout<T>(answer: Promise<T>, clock: Clock): Promise<T | undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>();
-  const cancel = clock.after(ANSWER_WITHIN, () => resolve(undefined));
+  const cancel = clock.after(TIMEOUT_MS, () => resolve(undefined));
   const first = await Promise.race([answer, promise]);
   cancel();
   return first;
 }
 
-/** `web` is `service:web`, or else `vm:web`; instances are found by the name of their service as well. */
+/** Resolves `web` to `service:web`, or else to `vm:web`. Instances also match the name of their service. */
 function servicesNamed(services: readonly ServiceConfig[], name: string): readonly ServiceConfig[] {
   const named = (id: string): readonly ServiceConfig[] =>
     services.filter((service) => service.id === id || service.instanceOf === id);
@@ -72,12 +72,12 @@ function servicesNamed(services: readonly ServiceConfig[], name: string): readon
 
 const MOST_NAMES = 12;
 
-function nobody({ config }: WhyInput, name: string): string {
+function notFound({ config }: WhyInput, name: string): string {
   const nodes = config.nodes.map((node) => node.name);
   const near = [nearest(name, nodes), serviceNear(name, config.services)].filter((one) => one !== undefined);
-  const unknown = `there is no node or service ${name} in cluster.xml`;
-  if (near.length > 0) return `${unknown}: did you mean ${near.join(' or ')}?`;
+  const unknown = `cluster.xml has no node or service named ${name}`;
+  if (near.length > 0) return `${unknown}. Did you mean ${near.join(' or ')}?`;
   const all = [...nodes, ...new Set(config.services.map(({ id, instanceOf }) => instanceOf ?? id))];
   const more = all.length > MOST_NAMES ? ', ...' : '';
-  return `${unknown}; there are ${all.slice(0, MOST_NAMES).join(', ')}${more}`;
+  return `${unknown}. Valid names: ${all.slice(0, MOST_NAMES).join(', ')}${more}`;
 }

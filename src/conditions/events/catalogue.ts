@@ -1,13 +1,13 @@
 /**
- * All events: what each means, whether it is an alarm, who tells it, and its fields. The compiler checks every event that
- * is sent against them; `<notify events="...">`, the log and docs/events.md read them.
+ * The catalog of events, each with its meaning, level, scope and fields. The compiler checks every emitted event against
+ * it, and `<notify events="...">`, the log and docs/events.md use it.
  */
 import type { AboutField, DataField } from './fields.ts';
 
-/** `warning`: an administrator should not miss it. */
+/** `warning` marks the events that an administrator should not miss. */
 type Level = 'info' | 'warning';
 
-/** `cluster`: all members learn of it from the ledger, so it is told to `<notify>` once, by the coordinator. */
+/** All members derive a `cluster` event from the ledger, so only the coordinator sends it to `<notify>` targets. */
 export type EventScope = 'node' | 'cluster';
 
 interface EventRule<Field extends AboutField | DataField = AboutField | DataField> {
@@ -17,7 +17,7 @@ interface EventRule<Field extends AboutField | DataField = AboutField | DataFiel
   readonly fields: readonly Field[];
 }
 
-/** Writer of rules: `here('info', 'what it means', 'node', 'failover')`. */
+/** Returns a function that defines the events of one scope: `nodeEvent('info', 'the meaning', 'node', 'failover')`. */
 function rules(scope: EventScope) {
   return <const Field extends AboutField | DataField = never>(
     level: Level,
@@ -25,52 +25,91 @@ function rules(scope: EventScope) {
     ...fields: readonly Field[]
   ): EventRule<Field> => ({ level, scope, meaning, fields });
 }
-const here = rules('node');
-const once = rules('cluster');
+const nodeEvent = rules('node');
+const clusterEvent = rules('cluster');
 
-/** Rules by subject: `failed` of `fence` is `fence.failed`. */
-const CATALOGUE = {
+/** Grouped by subject: `failed` under `fence` defines `fence.failed`. */
+const CATALOG = {
   cluster: {
-    locked: once('info', '`picket lock`: nothing is started'),
-    maintenance: once('info', '`picket maintenance on`: all services are left alone'),
-    'maintenance-over': once('info', '`picket maintenance off`'),
-    unlocked: once('info', '`picket unlock`'),
+    locked: clusterEvent('info', '`picket lock`: no services are started'),
+    maintenance: clusterEvent('info', '`picket maintenance on`: all services are unmanaged'),
+    'maintenance-over': clusterEvent('info', '`picket maintenance off`: services are managed again'),
+    unlocked: clusterEvent('info', '`picket unlock`: services can start again'),
   },
   config: {
-    followed: once('info', 'a service runs as the new cluster.xml says', 'service', 'version', 'digest'),
-    'in-force': once('info', 'a version of cluster.xml is in force on all members', 'version', 'digest'),
-    removed: once('info', 'a service that is no longer in it is stopped', 'service', 'version', 'digest'),
+    followed: clusterEvent(
+      'info',
+      'the new cluster.xml was applied to a service',
+      'service',
+      'version',
+      'digest',
+    ),
+    'in-force': clusterEvent('info', 'a cluster.xml version is active on all members', 'version', 'digest'),
+    removed: clusterEvent(
+      'info',
+      'a service was stopped because it was removed from cluster.xml',
+      'service',
+      'version',
+      'digest',
+    ),
   },
   drbd: {
-    claimed: here('info', 'a living node is to be fenced: DRBD has lost it, and is frozen', 'node'),
-    connected: here('info', 'the lost peer is back; nobody was fenced', 'node', 'resource', 'why'),
-    'data-chosen': here('info', '`picket drbd use-data`: this copy counts', 'node', 'resource', 'who'),
-    fenced: here('info', 'the peer is proven off: DRBD may go on without it', 'node', 'resource', 'why'),
-    frozen: here('info', 'no proof yet that the peer is off: writes wait', 'node', 'resource', 'why'),
-    lost: here('info', 'DRBD has lost its peer, and asks to have it fenced', 'node', 'resource', 'why'),
-    'resume-failed': here('info', 'DRBD could not be told to go on', 'node', 'resource', 'why'),
-    resumed: here('info', 'writes that waited go on', 'node', 'resource', 'why'),
-    synced: here('info', 'all data is on both sides again', 'node', 'resource', 'handler'),
+    claimed: nodeEvent(
+      'info',
+      'a running node will be fenced because DRBD lost it and suspended I/O',
+      'node',
+    ),
+    connected: nodeEvent('info', 'the peer reconnected, and no node was fenced', 'node', 'resource', 'why'),
+    'data-chosen': nodeEvent(
+      'info',
+      '`picket drbd use-data`: an operator chose this copy',
+      'node',
+      'resource',
+      'who',
+    ),
+    fenced: nodeEvent(
+      'info',
+      'the peer is confirmed off, so DRBD can continue without it',
+      'node',
+      'resource',
+      'why',
+    ),
+    frozen: nodeEvent(
+      'info',
+      'writes are suspended until the peer is confirmed off',
+      'node',
+      'resource',
+      'why',
+    ),
+    lost: nodeEvent('info', 'DRBD lost its peer and requested a fence', 'node', 'resource', 'why'),
+    'resume-failed': nodeEvent('info', 'DRBD I/O could not be resumed', 'node', 'resource', 'why'),
+    resumed: nodeEvent('info', 'suspended writes were resumed', 'node', 'resource', 'why'),
+    synced: nodeEvent('info', 'both copies are up to date again', 'node', 'resource', 'handler'),
   },
   fence: {
-    'called-off': once('info', 'the node is a member again; it was not shot', 'node', 'failover'),
-    'delay-kept': here(
+    'called-off': clusterEvent(
       'info',
-      'the watchdog of its BMC does not show that the node is dead',
+      'the fence was canceled because the node rejoined',
       'node',
       'failover',
     ),
-    'delay-skipped': here(
+    'delay-kept': nodeEvent(
       'info',
-      'the watchdog of its BMC shows that the node can not shoot',
+      'the fence delay applies because the BMC watchdog does not show that the node is dead',
       'node',
       'failover',
     ),
-    'device-failed': here('warning', 'a fence device does not work from here', 'node'),
-    'device-ok': here('info', 'a fence device works again', 'node'),
-    failed: here(
+    'delay-skipped': nodeEvent(
+      'info',
+      'the fence delay is skipped because the BMC watchdog shows that the node cannot fence its peer',
+      'node',
+      'failover',
+    ),
+    'device-failed': nodeEvent('warning', 'a fence device does not work from this node', 'node'),
+    'device-ok': nodeEvent('info', 'a fence device works again', 'node'),
+    failed: nodeEvent(
       'warning',
-      'an attempt failed; the next one follows',
+      'a fence attempt failed and will be retried',
       'node',
       'failover',
       'method',
@@ -81,21 +120,26 @@ const CATALOGUE = {
       'retryAt',
       'from',
     ),
-    helping: here('info', 'another member is asked to fence the node', 'node', 'failover', 'from'),
-    isolated: here('warning', 'not shot: this node seems to be the one that is cut off', 'node', 'failover'),
-    'letting-in': here(
+    helping: nodeEvent('info', 'the fence was delegated to another member', 'node', 'failover', 'from'),
+    isolated: nodeEvent(
+      'warning',
+      'the fence is held back because this node appears to be isolated',
+      'node',
+      'failover',
+    ),
+    'letting-in': nodeEvent(
       'info',
-      'the node is heard again: it is let in, not shot',
+      'the node sends heartbeats again, so it is admitted instead of fenced',
       'node',
       'failover',
       'reading',
     ),
-    'power-on-failed': here('warning', 'a fenced node could not be switched on again', 'node', 'failover'),
-    'powered-on': here('info', 'a node that was off has power again', 'node', 'failover'),
-    restoring: here('info', 'a node that is off is being switched on', 'node', 'failover'),
-    shot: here(
+    'power-on-failed': nodeEvent('warning', 'a fenced node could not be powered on', 'node', 'failover'),
+    'powered-on': nodeEvent('info', 'a node was powered on', 'node', 'failover'),
+    restoring: nodeEvent('info', 'a node is being powered on', 'node', 'failover'),
+    shot: nodeEvent(
       'info',
-      'a fence device is told to switch the power',
+      'a power command was sent to a fence device',
       'node',
       'failover',
       'method',
@@ -103,10 +147,10 @@ const CATALOGUE = {
       'agent',
       'action',
     ),
-    started: once('info', 'the fence of a node begins', 'node', 'failover'),
-    succeeded: here(
+    started: clusterEvent('info', 'fencing of a node started', 'node', 'failover'),
+    succeeded: nodeEvent(
       'info',
-      'the node is proven off',
+      'the node is confirmed off',
       'node',
       'failover',
       'method',
@@ -115,161 +159,244 @@ const CATALOGUE = {
       'shotMs',
       'from',
     ),
-    'test-failed': here('warning', '`picket fence --test`: the node could not be fenced', 'node', 'paths'),
-    'test-passed': here('info', '`picket fence --test`: the node could be fenced', 'node', 'paths'),
-    waiting: here('info', 'the shot waits: for `delay`, or the turn of another node', 'node', 'failover'),
+    'test-failed': nodeEvent('warning', '`picket fence --test`: the node cannot be fenced', 'node', 'paths'),
+    'test-passed': nodeEvent('info', '`picket fence --test`: the node can be fenced', 'node', 'paths'),
+    waiting: nodeEvent(
+      'info',
+      'the fence is delayed by `delay` or by the fencing priority',
+      'node',
+      'failover',
+    ),
   },
   guest: {
-    'define-failed': here('info', 'libvirt does not take the definition of a guest', 'service', 'node'),
-    defined: here('info', 'libvirt has the newest definition of a guest', 'service', 'node'),
+    'define-failed': nodeEvent('info', 'libvirt rejected the definition of a guest', 'service', 'node'),
+    defined: nodeEvent('info', 'libvirt has the latest definition of a guest', 'service', 'node'),
   },
   health: {
-    back: here('info', 'a health check of this node passes again'),
-    failed: here('info', 'a health check of this node fails: its services may move'),
+    back: nodeEvent('info', 'a health check of this node passes again'),
+    failed: nodeEvent('info', 'a health check of this node failed, so its services may move'),
   },
   link: {
-    down: here('info', 'heartbeats of a node do not pass on a link', 'node', 'link'),
-    fault: here('info', 'a link is wrong as a whole: an address, a cable, a firewall', 'link'),
-    ok: here('info', 'a link has no fault any more', 'link'),
-    up: here('info', 'heartbeats pass on the link in both directions', 'node', 'link'),
+    down: nodeEvent('info', 'heartbeats from a node do not pass on a link', 'node', 'link'),
+    fault: nodeEvent(
+      'info',
+      'a link has a fault, such as a wrong address, a bad cable or a firewall rule',
+      'link',
+    ),
+    ok: nodeEvent('info', 'a link fault has cleared', 'link'),
+    up: nodeEvent('info', 'heartbeats pass on the link in both directions', 'node', 'link'),
   },
   node: {
-    fenced: once('info', 'a node is proven off; its services may start elsewhere', 'node', 'failover'),
-    held: once('info', 'the daemon of a node restarts, and is waited for', 'node'),
-    joined: once('info', 'a node has become a member', 'node'),
-    left: once('info', 'a node has given up its services and left', 'node'),
-    'let-in': once('info', '`picket online` for a node that stayed out', 'node'),
-    lost: once('warning', 'a node has vanished without leaving, and is to be fenced', 'node', 'failover'),
-    never: once('info', 'a node of cluster.xml has never been seen', 'node'),
-    online: once('info', 'the standby of a node ends', 'node'),
-    'reboot-failed': once('info', '`picket reboot`: nothing comes of it', 'node'),
-    reboots: once('info', '`picket reboot`: the node is empty, and reboots', 'node'),
-    standby: once('info', '`picket standby`, `picket reboot`: services move away', 'node'),
-    'stays-out': here(
+    fenced: clusterEvent(
+      'info',
+      'a node is confirmed off, so its services can start elsewhere',
+      'node',
+      'failover',
+    ),
+    held: clusterEvent('info', 'a node is restarting its daemon, and the cluster waits for it', 'node'),
+    joined: clusterEvent('info', 'a node joined the cluster', 'node'),
+    left: clusterEvent('info', 'a node left the cluster cleanly', 'node'),
+    'let-in': clusterEvent('info', '`picket online`: an excluded node is admitted', 'node'),
+    lost: clusterEvent('warning', 'a node stopped responding and must be fenced', 'node', 'failover'),
+    never: clusterEvent('info', 'a node in cluster.xml has never joined', 'node'),
+    online: clusterEvent('info', 'a node is no longer in standby', 'node'),
+    'reboot-failed': clusterEvent('info', '`picket reboot`: the reboot was aborted', 'node'),
+    reboots: clusterEvent(
+      'info',
+      '`picket reboot`: the services have moved, and the node is rebooting',
+      'node',
+    ),
+    standby: clusterEvent('info', '`picket standby`, `picket reboot`: services move off the node', 'node'),
+    'stays-out': nodeEvent(
       'warning',
-      'a node is not let in: it and a member have fenced each other too often',
+      'a node is excluded because it and a member fenced each other too often',
       'node',
     ),
   },
   notify: {
-    failed: here('warning', 'a `<notify>` does not work; never told to one'),
-    ok: here('info', 'a `<notify>` works again; never told to one'),
+    failed: nodeEvent('warning', 'a `<notify>` target failed; this event is never sent to a target'),
+    ok: nodeEvent('info', 'a `<notify>` target works again; this event is never sent to a target'),
   },
   peer: {
-    dead: here('warning', 'a node was not heard on any link for deadtime', 'node', 'silentFor', 'deafFor'),
-    late: here('warning', 'a node was not heard for warntime', 'node', 'silentFor', 'deafFor'),
-    left: here('info', 'a node says that it has left', 'node', 'silentFor'),
-    suspect: here('warning', 'the host of a node answers that no picketd runs there', 'node', 'silentFor'),
-    unknown: here('info', 'a node has not been heard yet', 'node', 'silentFor'),
-    up: here('info', 'a node is heard', 'node', 'silentFor'),
+    dead: nodeEvent(
+      'warning',
+      'no heartbeat from a node on any link for deadtime',
+      'node',
+      'silentFor',
+      'deafFor',
+    ),
+    late: nodeEvent('warning', 'no heartbeat from a node for warntime', 'node', 'silentFor', 'deafFor'),
+    left: nodeEvent('info', 'a node announced that it has left', 'node', 'silentFor'),
+    suspect: nodeEvent(
+      'warning',
+      'a host is reachable, but picketd is not listening on it',
+      'node',
+      'silentFor',
+    ),
+    unknown: nodeEvent('info', 'no heartbeat has been received from a node yet', 'node', 'silentFor'),
+    up: nodeEvent('info', 'heartbeats are received from a node', 'node', 'silentFor'),
   },
   ping: {
-    back: here('info', 'a ping target answers again'),
-    failed: here('warning', 'a ping target does not answer'),
+    back: nodeEvent('info', 'a ping target responds again'),
+    failed: nodeEvent('warning', 'a ping target does not respond'),
   },
   quorum: {
-    frozen: here('info', 'without quorum for too long: services stay as they are', 'services'),
-    lost: here('warning', 'this node has no quorum, and starts nothing', 'until', 'policy', 'rgmanager'),
-    regained: here('info', 'this node has quorum again'),
-    'stop-failed': here('warning', 'a service could not be stopped, and may run on', 'service'),
-    stopped: here('info', 'services were stopped for want of quorum', 'services'),
-    stopping: here('warning', 'without quorum for too long: services are stopped', 'services'),
+    frozen: nodeEvent(
+      'info',
+      'quorum was not regained in time; services stay in their current state',
+      'services',
+    ),
+    lost: nodeEvent(
+      'warning',
+      'this node lost quorum and starts no services',
+      'until',
+      'policy',
+      'rgmanager',
+    ),
+    regained: nodeEvent('info', 'this node regained quorum'),
+    'stop-failed': nodeEvent('warning', 'a service could not be stopped and may still be running', 'service'),
+    stopped: nodeEvent('info', 'services were stopped because quorum was lost', 'services'),
+    stopping: nodeEvent('warning', 'quorum was not regained in time; services are being stopped', 'services'),
   },
   resource: {
-    degraded: here(
+    degraded: nodeEvent(
       'warning',
-      'a resource runs, but not well: a disk without its copy',
+      'a resource is running but degraded, such as a disk that is not replicated',
       'service',
       'node',
       'resource',
     ),
-    failed: here('warning', 'the check of a resource failed', 'service', 'node', 'resource'),
-    leaving: here('info', 'a failed resource is not critical, and is stopped', 'service', 'node', 'resource'),
-    'left-stopped': here(
+    failed: nodeEvent('warning', 'the monitor of a resource failed', 'service', 'node', 'resource'),
+    leaving: nodeEvent(
       'info',
-      'a resource stays stopped; its service goes on',
+      'a non-critical resource failed and is being stopped',
       'service',
       'node',
       'resource',
     ),
-    'may-run': here('info', 'a resource may run on; its service goes on', 'service', 'node', 'resource'),
-    recovered: here('info', 'a resource that failed runs again', 'service', 'node', 'resource'),
-    recovering: here('info', 'a resource is restarted alone', 'service', 'node', 'resource'),
-    retried: here('info', 'a resource did not start, and is tried again', 'service', 'node', 'resource'),
-    'start-failed': here('warning', 'a start failed', 'service', 'node', 'resource', 'ms'),
-    started: here('info', 'a start is done', 'service', 'node', 'resource', 'ms'),
-    starting: here('info', 'a start begins', 'service', 'node', 'resource', 'ms'),
-    'stop-failed': here(
+    'left-stopped': nodeEvent(
+      'info',
+      'a resource stays stopped while its service keeps running',
+      'service',
+      'node',
+      'resource',
+    ),
+    'may-run': nodeEvent(
+      'info',
+      'a resource could not be stopped; its service keeps running',
+      'service',
+      'node',
+      'resource',
+    ),
+    recovered: nodeEvent('info', 'a failed resource is running again', 'service', 'node', 'resource'),
+    recovering: nodeEvent(
+      'info',
+      'a resource is restarted independently of its service',
+      'service',
+      'node',
+      'resource',
+    ),
+    retried: nodeEvent('info', 'a resource failed to start and is retried', 'service', 'node', 'resource'),
+    'start-failed': nodeEvent('warning', 'a resource failed to start', 'service', 'node', 'resource', 'ms'),
+    started: nodeEvent('info', 'a resource started', 'service', 'node', 'resource', 'ms'),
+    starting: nodeEvent('info', 'a resource is starting', 'service', 'node', 'resource', 'ms'),
+    'stop-failed': nodeEvent(
       'warning',
-      'a stop failed: the resource may still run',
+      'a resource failed to stop and may still be running',
       'service',
       'node',
       'resource',
       'ms',
     ),
-    stopped: here('info', 'a stop is done', 'service', 'node', 'resource', 'ms'),
-    stopping: here('info', 'a stop begins', 'service', 'node', 'resource', 'ms'),
-    well: here('info', 'a degraded resource is well again', 'service', 'node', 'resource'),
+    stopped: nodeEvent('info', 'a resource stopped', 'service', 'node', 'resource', 'ms'),
+    stopping: nodeEvent('info', 'a resource is stopping', 'service', 'node', 'resource', 'ms'),
+    well: nodeEvent('info', 'a degraded resource is healthy again', 'service', 'node', 'resource'),
   },
   service: {
-    checking: once('info', 'it may run on the node: Picket looks', 'service', 'node'),
-    disabled: once('info', 'out of service until `picket enable`', 'service'),
-    error: once('warning', 'found active on two nodes, or its record contradicts itself', 'service', 'node'),
-    failed: once(
+    checking: clusterEvent(
+      'info',
+      'Picket is probing whether the service runs on the node',
+      'service',
+      'node',
+    ),
+    disabled: clusterEvent('info', 'the service is disabled until `picket enable`', 'service'),
+    error: clusterEvent(
       'warning',
-      'its stop failed: it starts nowhere before that is settled',
+      'the service is active on two nodes, or its record is inconsistent',
+      'service',
+      'node',
+    ),
+    failed: clusterEvent(
+      'warning',
+      'the service failed to stop, and cannot start until that is resolved',
       'service',
       'node',
       'rgmanager',
     ),
-    frozen: once('info', '`picket freeze`: the service is left alone', 'service'),
-    migrating: once('info', 'a guest moves without a stop', 'service', 'node'),
-    partial: once('info', 'it runs, and a part of it is down', 'service', 'node', 'partial'),
-    recovering: once(
+    frozen: clusterEvent('info', '`picket freeze`: the service is unmanaged', 'service'),
+    migrating: clusterEvent('info', 'a guest is being live-migrated', 'service', 'node'),
+    partial: clusterEvent(
+      'info',
+      'the service is running, but some of its resources are down',
+      'service',
+      'node',
+      'partial',
+    ),
+    recovering: clusterEvent(
       'warning',
-      'a resource failed: it is restarted, here or elsewhere',
+      'a resource failed, and the service is restarted on the same or another node',
       'service',
       'node',
       'rgmanager',
     ),
-    started: once('info', 'it runs on the node', 'service', 'node', 'failover'),
-    starting: once('info', 'it is being started on the node', 'service', 'node', 'failover'),
-    stopped: once('info', 'it runs nowhere', 'service'),
-    stopping: once('info', 'it is being stopped', 'service', 'node', 'rgmanager'),
-    thawed: once('info', '`picket thaw`: the service is looked after again', 'service'),
-    uninitialized: once('info', 'nothing is known of it yet', 'service', 'node'),
-    unknown: once('warning', 'its state comes from a later version of Picket', 'service', 'node'),
-    whole: once('info', 'all parts of it run again', 'service', 'node'),
+    started: clusterEvent('info', 'the service is running on the node', 'service', 'node', 'failover'),
+    starting: clusterEvent('info', 'the service is starting on the node', 'service', 'node', 'failover'),
+    stopped: clusterEvent('info', 'the service is not running on any node', 'service'),
+    stopping: clusterEvent('info', 'the service is stopping', 'service', 'node', 'rgmanager'),
+    thawed: clusterEvent('info', '`picket thaw`: the service is managed again', 'service'),
+    uninitialized: clusterEvent('info', 'the service has no recorded state yet', 'service', 'node'),
+    unknown: clusterEvent(
+      'warning',
+      'the state of the service was set by a newer version of Picket',
+      'service',
+      'node',
+    ),
+    whole: clusterEvent('info', 'all resources of the service are running again', 'service', 'node'),
   },
   unfence: {
-    failed: here('warning', 'a node does not get back what its fence took', 'node'),
-    started: here('info', 'a node gives itself back what its fence took (`<unfence>`)', 'node'),
-    succeeded: here('info', 'a node has what its fence took again', 'node'),
+    failed: nodeEvent('warning', 'a node could not unfence itself', 'node'),
+    started: nodeEvent('info', 'a node is restoring the access that fencing revoked (`<unfence>`)', 'node'),
+    succeeded: nodeEvent('info', 'a node has unfenced itself', 'node'),
   },
   view: {
-    active: here('info', 'the members have agreed on who belongs to them', 'epoch', 'members', 'coordinator'),
+    active: nodeEvent('info', 'the members agreed on a new view', 'epoch', 'members', 'coordinator'),
   },
   watchdog: {
-    armed: here('info', 'the watchdog resets this node unless it is fed', 'timeout', 'identity'),
-    failed: here('info', 'the watchdog could not be opened or fed'),
-    fed: here('info', 'the watchdog is fed again: this node is not reset'),
-    starving: here('info', 'the watchdog is not fed, and is about to reset this node', 'until'),
-    stopped: here('info', 'the watchdog is stopped: this node runs nothing'),
+    armed: nodeEvent(
+      'info',
+      'the watchdog is armed, and resets this node unless it is fed',
+      'timeout',
+      'identity',
+    ),
+    failed: nodeEvent('info', 'the watchdog could not be opened or fed'),
+    fed: nodeEvent('info', 'the watchdog is fed again, so this node will not be reset'),
+    starving: nodeEvent('info', 'the watchdog is no longer fed and is about to reset this node', 'until'),
+    stopped: nodeEvent('info', 'the watchdog was stopped because this node runs no services'),
   },
   witness: {
-    back: here('info', 'the witness answers again'),
-    silent: here('warning', 'the witness does not answer: its vote is missing when nodes lose each other'),
+    back: nodeEvent('info', 'the witness responds again'),
+    silent: nodeEvent('warning', 'the witness does not respond, so it cannot vote if the nodes lose contact'),
   },
 } as const;
 
-type Catalogue = typeof CATALOGUE;
-type Subject = keyof Catalogue;
+type Catalog = typeof CATALOG;
+type Subject = keyof Catalog;
 
-export type EventName = { [About in Subject]: `${About}.${keyof Catalogue[About] & string}` }[Subject];
+export type EventName = { [About in Subject]: `${About}.${keyof Catalog[About] & string}` }[Subject];
 
 export const EVENTS: ReadonlyMap<string, EventRule> = new Map(
-  Object.entries(CATALOGUE).flatMap(([about, words]) =>
-    Object.entries<EventRule>(words).map(([word, rule]) => [`${about}.${word}`, rule] as const),
+  Object.entries(CATALOG).flatMap(([about, events]) =>
+    Object.entries<EventRule>(events).map(([name, rule]) => [`${about}.${name}`, rule] as const),
   ),
 );
 

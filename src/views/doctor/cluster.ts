@@ -1,10 +1,10 @@
-/** Judges the cluster by the status documents of its members: who is missing, fencing, links, what is waited for. Pure. */
+/** Checks the cluster using the status documents of its members: missing nodes, fencing, links and waits. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { alternatives } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf, legacy, legacyIdentity } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
+import { endingText } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { by, listed } from '#src/conditions/words.ts';
@@ -15,21 +15,21 @@ import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { linkFindings, linksWell } from './links.ts';
 import { serviceFindings, servicesWell } from './services.ts';
 
-/** What passes by itself within that time is no news. */
-const PASSING: Millis = 60_000;
+/** A wait that ends automatically within this time is not reported. */
+const TRANSIENT_MS: Millis = 60_000;
 
-/** `status`: of the node that was asked; `all`: of every member that answered, that one included. */
+/** `status` is from the queried node. `all` is from every member that responded, including that node. */
 export function clusterFindings(status: StatusDocument, all: readonly StatusDocument[]): readonly Finding[] {
   return [
     ...status.nodes.flatMap((node) => missing(node, status)),
-    ...undecided(status),
+    ...quorumFindings(status),
     ...status.nodes.flatMap(fencing),
     ...status.nodes.flatMap((node) => standby(node, status)),
     ...serviceFindings(status),
     ...linkFindings(all),
     ...distinct(all).flatMap(([one, reporter]) => {
       if (hasOwnFinding(one, reporter, status, all)) return [];
-      return one.kind === 'wait' ? waited(one, reporter) : warned(one, reporter);
+      return one.kind === 'wait' ? waitFindings(one, reporter) : warningFindings(one, reporter);
     }),
   ];
 }
@@ -42,7 +42,7 @@ function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition
     const identity = (one: Condition): string => {
       const { code, kind, node = kind === 'warning' ? status.node : '', service, resource, device } = one;
       if (!isTyped) return legacyIdentity(one);
-      // Both members report a split brain, and neither is the one that it is about.
+      // Both members report a split brain, and it is not specific to either of them.
       return [code, hasCode(one, 'drbd.split-brain') ? '' : node, service, resource, device].join('\n');
     };
     const fresh = conditionsOf(status).filter(
@@ -57,18 +57,18 @@ function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition
 function hasOwnFinding(
   one: Condition,
   reporter: StatusDocument,
-  asked: StatusDocument,
+  queried: StatusDocument,
   all: readonly StatusDocument[],
 ): boolean {
   if (hasCode(one, 'clock.skew')) return all.length > 1;
-  // Both sides report that the other one uses a different version.
-  if (hasCode(one, 'config.version-differs')) return reporter.node !== asked.node;
+  // Each node reports that its peer uses a different version.
+  if (hasCode(one, 'config.version-differs')) return reporter.node !== queried.node;
   if (hasCode(one, 'fence.device-failed'))
     return reporter.nodes.some((node) => node.name === one.node && isUnarmed(node));
   return one.link !== undefined || hasCode(one, 'service.frozen', 'service.flapping', 'node.standby');
 }
 
-/** A lost node is waited for: that says more. */
+/** Lost nodes are skipped, because their wait has more detail. */
 function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[] {
   const { name, local, standing, peer, since } = node;
   if (local || view === null || view.members.includes(name) || standing === 'lost' || standing === 'held')
@@ -76,39 +76,39 @@ function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[]
   const isUp = peer === 'up' || peer === 'late';
   const cause = whyAway(node);
   const text = isUp
-    ? `${name} is up, but no member yet`
-    : `${name} is away${cause === '' ? '' : ` (${cause})`}: nothing can move there when another node dies`;
-  // It may be booting, or have no power yet.
-  const condition = { kind: 'repaired', what: `${name} has booted and does not join by itself` } as const;
+    ? `${name} is up but has not joined yet`
+    : `${name} is offline${cause === '' ? '' : ` (${cause})`}, so services cannot fail over to it`;
+  // The node may still be booting or powered off.
+  const condition = { kind: 'repaired', what: `${name} has booted but does not join automatically` } as const;
   const start = { ...startDaemon(name), ...((standing === 'fenced' || isToReboot(node)) && { condition }) };
   const steps = [isUp ? asStep('picket status', name) : start];
   return [{ area: 'daemon', severity: 'error', nodes: [name], text, since, steps }];
 }
 
-/** Without a majority, or without any view though nothing is waited for. */
-function undecided({ view, waits, node, nodes }: StatusDocument): readonly Finding[] {
+/** Reports a missing quorum, or a missing view that no wait explains. */
+function quorumFindings({ view, waits, node, nodes }: StatusDocument): readonly Finding[] {
   if (view?.quorate === true || (view === null && waits.length > 0)) return [];
   const text =
     view === null
       ? `${node} has no view of the cluster yet`
-      : `no majority, so nothing is started: ${view.reason}`;
-  const away = nodes.find(({ name }) => name !== node && view?.members.includes(name) !== true);
-  const start = away === undefined ? asStep('picket status', node) : startDaemon(away.name);
-  const since = away === undefined ? {} : { since: away.since };
+      : `no quorum, so no services are started: ${view.reason}`;
+  const offline = nodes.find(({ name }) => name !== node && view?.members.includes(name) !== true);
+  const start = offline === undefined ? asStep('picket status', node) : startDaemon(offline.name);
+  const since = offline === undefined ? {} : { since: offline.since };
   return [{ area: 'quorum', severity: 'error', nodes: [], text, ...since, steps: [start] }];
 }
 
 function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
-  // Whoever is alone misses the other node, not a fence device.
+  // If the node is alone, the problem is the missing peer and not a fence device.
   if (state === undefined || state.armed === 'unknown' || (state.alone ?? legacy.isAlone(state.why)))
     return [];
   const about = { area: 'fencing', nodes: [name], steps: [picket('fence', name, '--test')] } as const;
   if (state.armed === 'no')
-    return [{ ...about, severity: 'error', text: `${name} can't be fenced: ${state.why}` }];
+    return [{ ...about, severity: 'error', text: `${name} cannot be fenced: ${state.why}` }];
   if (state.armed === 'partly')
     return [{ ...about, severity: 'error', text: `not every node can fence ${name}: ${state.why}` }];
   if (state.proven === null)
-    return [{ ...about, severity: 'warning', text: `fencing ${name} has never been tested` }];
+    return [{ ...about, severity: 'warning', text: `fencing of ${name} has never been tested` }];
   return [];
 }
 
@@ -116,49 +116,47 @@ function isToReboot({ reboot }: NodeStatus): boolean {
   return reboot?.failed === null;
 }
 
-/** A node that is empty waits for nothing any more, and takes nothing either. */
+/** A drained standby node has no wait, but it still cannot accept services. */
 function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Finding[] {
-  const { name, standby: said } = node;
-  if (said === undefined || isToReboot(node) || waits.some(({ since }) => since === said.since)) return [];
-  const severity = at - said.since < FORGOTTEN ? 'warning' : 'error';
-  const text = `${name} is in standby${by(said.who)}: it takes no services, also when another node fails`;
+  const { name, standby: directive } = node;
+  if (directive === undefined || isToReboot(node) || waits.some(({ since }) => since === directive.since))
+    return [];
+  const severity = at - directive.since < FORGOTTEN ? 'warning' : 'error';
+  const text = `${name} was put in standby${by(directive.who)} and accepts no services, even if another node fails`;
   const steps = [picket('online', name)];
-  return [{ area: 'services', severity, nodes: [name], text, since: said.since, steps }];
+  return [{ area: 'services', severity, nodes: [name], text, since: directive.since, steps }];
 }
 
-function waited(wait: Condition, status: StatusDocument): readonly Finding[] {
+function waitFindings(wait: Condition, status: StatusDocument): readonly Finding[] {
   const { at, node, nodes, view } = status;
   const { text: what, area, since = at, until = null, ends = [], steps } = wait;
   const isComplete = view !== null && nodes.every(({ standing }) => standing === 'member');
-  if (isComplete && steps.length === 0 && (until !== null || at - since < PASSING)) return [];
+  if (isComplete && steps.length === 0 && (until !== null || at - since < TRANSIENT_MS)) return [];
   // A wait that an operator has caused is intended until it has lasted long enough to be forgotten.
   const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
-  const typed = steps.map(commandLine);
+  const lines = steps.map(commandLine);
   const rebooting = nodes.find(
-    (one) => isToReboot(one) && typed.includes(commandLine(picket('online', one.name))),
+    (one) => isToReboot(one) && lines.includes(commandLine(picket('online', one.name))),
   );
-  // Its commands call the reboot off, or don't wait until the node is empty.
+  // The commands of this wait would cancel the reboot, or fence the node before it is drained.
   if (rebooting !== undefined) {
     const { name } = rebooting;
     return [{ area: 'services', severity, nodes: [name], text: what, since, steps: [picket('why', name)] }];
   }
-  const text =
-    steps.length === 0
-      ? `${what} (ends when: ${alternatives(ends).text})`
-      : `${what}${firstTry(wait, status)}`;
-  const away = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && concerns(wait, name));
-  const otherwise = away === undefined ? fallback(area, node) : startDaemon(away.name);
+  const text = steps.length === 0 ? `${what} (${endingText(ends)})` : `${what}${firstTry(wait, status)}`;
+  const offline = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && concerns(wait, name));
+  const otherwise = offline === undefined ? fallback(area, node) : startDaemon(offline.name);
   return [{ area, severity, nodes: [], text, since, steps: oneLine(steps, otherwise) }];
 }
 
-/** A node that is missed at the start may only need its daemon: nobody should look for its power switch first. */
+/** A node that is missing at startup may only need its daemon started, which is worth trying before a power-off. */
 function firstTry({ steps }: Condition, { view }: StatusDocument): string {
   const off = steps.flatMap(({ condition }) => (condition?.kind === 'node-is-off' ? condition.node : []));
   if (view !== null || off.length === 0) return '';
-  return `; if ${listed(off)} ${off.length === 1 ? 'has' : 'have'} power, type there: systemctl start picket`;
+  return `; if ${listed(off)} ${off.length === 1 ? 'is' : 'are'} powered on, run there: systemctl start picket`;
 }
 
-function warned(warning: Condition, status: StatusDocument): readonly Finding[] {
+function warningFindings(warning: Condition, status: StatusDocument): readonly Finding[] {
   const { area, node = status.node, text, summary = text, action, steps } = warning;
   const severity = warning.severity === 'error' ? 'error' : 'warning';
   return [
@@ -176,11 +174,11 @@ function isUnarmed({ fencing: state }: NodeStatus): boolean {
   return state?.armed === 'no' || state?.armed === 'partly';
 }
 
-/** Steps that are alternatives come down to the first, best one without a condition. */
+/** Reduces alternative steps to the first one that has no precondition. */
 function oneLine(steps: readonly Step[], otherwise: Step): readonly Step[] {
   if (steps.length === 0) return [otherwise];
   const [first, second] = steps.map(({ command }) => command.join(' '));
-  // A copied key has to be used, and what was cleaned up is to run again.
+  // These pairs are sequences: a copied key requires a restart, and a cleaned-up service must be enabled again.
   const isSequence =
     first?.startsWith('scp ') || second === first?.replace('picket disable ', 'picket enable ');
   if (isSequence) return steps.slice(0, 2);
@@ -210,8 +208,8 @@ export function clusterWell(status: StatusDocument): readonly Well[] {
     ...(armed.length > 0
       ? [{ area: 'fencing', text: `${listed(armed.map(({ name }) => name))} can be fenced${proof}` } as const]
       : []),
-    { area: 'cluster.xml', text: `version ${configVersion} is in force on ${members}` },
-    ...(view.quorate ? [{ area: 'quorum', text: `${members} may decide` } as const] : []),
+    { area: 'cluster.xml', text: `version ${configVersion} is active on ${members}` },
+    ...(view.quorate ? [{ area: 'quorum', text: `quorate with ${members}` } as const] : []),
     ...linksWell(status),
     ...servicesWell(status),
   ];

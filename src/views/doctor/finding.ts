@@ -1,4 +1,4 @@
-/** What `picket doctor` finds: the type, the order, and the one command line that helps. Pure. */
+/** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { AREAS, type Area } from '#src/conditions/types.ts';
@@ -6,23 +6,23 @@ import { listed } from '#src/conditions/words.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** An operator's word is meant, until it is forgotten: whoever restricts something for some work is back after that. */
+/** A directive that is older than this has probably been forgotten. */
 export const FORGOTTEN: Millis = 86_400_000;
 
 export interface Finding {
   readonly area: Area;
   /** `error`: something is wrong now, or would be at the next failure. */
   readonly severity: 'error' | 'warning';
-  /** Nodes that it is about; empty when it is about the cluster. */
+  /** The affected nodes; empty for a finding about the whole cluster. */
   readonly nodes: readonly string[];
   readonly text: string;
   /** Wall-clock ms; absent when not known. */
   readonly since?: Millis;
-  /** One command line: steps to be typed one after the other, on the same node. */
+  /** Steps that run in sequence on the same node, shown as one command line. */
   readonly steps: readonly Step[];
 }
 
-/** An area in which nothing is wrong. */
+/** An area without problems. */
 export interface Well {
   readonly area: Area;
   readonly text: string;
@@ -33,18 +33,18 @@ export interface Report {
   readonly well: readonly Well[];
 }
 
-/** A step on one node; without a node, anywhere. Words that may hold blanks (paths, names) come as a list. */
+/** A step for one node, or for any node if `on` is absent. Pass a list if an argument may contain spaces. */
 export function asStep(command: string | readonly string[], on?: string): Step {
-  const words = typeof command === 'string' ? command.split(' ') : command;
-  return { command: words, ...(on !== undefined && { on }) };
+  const args = typeof command === 'string' ? command.split(' ') : command;
+  return { command: args, ...(on !== undefined && { on }) };
 }
 
-/** The steps as one line that a shell takes. */
+/** Joins the steps into one shell command line. */
 export function lineOf(steps: readonly Step[]): string {
   return steps.map(commandLine).join(' && ');
 }
 
-/** Gravest first; what several nodes say in the same words is one finding. */
+/** Sorts by severity, and merges identical findings from several nodes. */
 export function sorted(findings: readonly Finding[]): readonly Finding[] {
   const same = Map.groupBy(findings, ({ severity, text, steps }) =>
     [severity, text, lineOf(steps)].join('\n'),
@@ -57,7 +57,7 @@ export function sorted(findings: readonly Finding[]): readonly Finding[] {
     .toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** What a host has against itself, it also has against its guests. Another host may need another command. */
+/** A host's finding also covers the same finding for its guests, but not for another host, which may need another command. */
 function covers(one: Finding, other: Finding): boolean {
   const isSame = one.severity === other.severity && one.text === other.text;
   return isSame && other.nodes.every((node) => one.nodes.includes(node));

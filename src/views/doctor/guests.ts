@@ -1,4 +1,4 @@
-/** Judges what libvirt of all nodes says about the managed guests. Pure. */
+/** Checks the managed guests using the libvirt data from all nodes. */
 
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
@@ -7,19 +7,19 @@ import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests
 import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
-  // A node that is away, or does not answer at all, is told of once.
+  // Another check reports a node that is offline or does not respond.
   return [
     ...nodes.flatMap(({ node, problem, absence = legacy.absenceOf(problem), findings }) => [
       ...(problem === '' || absence === 'not-member' || absence === 'no-response'
         ? []
-        : [silent(node, problem)]),
+        : [unavailable(node, problem)]),
       ...findings.map((one) => ofHost(node, one, guests[0]?.name ?? '')),
     ]),
     ...guests.flatMap(ofGuest),
   ];
 }
 
-function silent(node: string, problem: string): Finding {
+function unavailable(node: string, problem: string): Finding {
   const steps = [asStep('virsh list --all', node)];
   return { area: 'guests', severity: 'error', nodes: [node], text: problem, steps };
 }
@@ -31,17 +31,17 @@ function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
   return { area: 'guests', severity, ...withRemedy(node, { message, hint, steps }, details) };
 }
 
-/** One finding for a guest and a node: `picket doctor GUEST` has the rest, with the ways out. */
+/** One finding for each guest and node. `picket doctor GUEST` shows the others, with their remedies. */
 function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
   const steps = [picket('doctor', name)];
-  const tell = (all: readonly GuestFinding[], about: readonly string[]): readonly Finding[] => {
+  const summarize = (all: readonly GuestFinding[], about: readonly string[]): readonly Finding[] => {
     const worst = all.find(({ severity }) => severity === 'error') ?? all[0];
     if (worst === undefined) return [];
     const more = all.length === 1 ? '' : ` (and ${all.length - 1} more)`;
     const text = `${name}: ${worst.text}${more}`;
     return [{ area: 'guests', severity: worst.severity, nodes: about, text, steps }];
   };
-  return [...tell(findings, []), ...nodes.flatMap((one) => tell(one.findings, [one.node]))];
+  return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
 }
 
 export function guestsWell({ guests }: GuestsResult): readonly Well[] {

@@ -1,4 +1,4 @@
-/** Judges the links between the nodes: down, one way only, no carrier, too narrow, late. Pure. */
+/** Checks the links between the nodes: down, one-way, no carrier, MTU too small, or late heartbeats. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
@@ -8,7 +8,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { listed } from '#src/conditions/words.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
-/** What says most of a link, first: one side of a broken link often knows only that it is down. */
+/** The most specific fault comes first, because one end of a broken link often only detects that it is down. */
 const MOST_SPECIFIC: readonly Code[] = [
   'link.no-carrier',
   'link.one-way',
@@ -24,7 +24,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
   const faults = [...Map.groupBy(reports, ({ fault }) => fault.link ?? '')].flatMap(
     ([link, [best]]): readonly Finding[] => {
       if (best === undefined) return [];
-      const steps = [look(best.fault, best.by)];
+      const steps = [diagnosticStep(best.fault, best.by)];
       return [
         { area: 'links', severity: 'error', nodes: [], text: best.fault.text, ...began(link, all), steps },
       ];
@@ -33,7 +33,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
   return [...faults, ...all.flatMap(lateness)];
 }
 
-/** Since when nothing is heard on the link, by whoever has heard nothing for longest. */
+/** When heartbeats stopped on the link, according to the earliest report. */
 function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'since'> {
   const silences = all.flatMap(({ at, nodes }) =>
     nodes.flatMap(({ links, local }) =>
@@ -45,15 +45,18 @@ function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'sin
   return silences.length === 0 ? {} : { since: Math.min(...silences) };
 }
 
-function look(fault: Condition, { nodes, node }: StatusDocument): Step {
+function diagnosticStep(fault: Condition, { nodes, node }: StatusDocument): Step {
   const addressOf = (name: string | undefined): string =>
     nodes
       .find((one) => one.name === name)
       ?.links.find((one) => one.name === fault.link)
       ?.address.replace(/:\d+$/, '') ?? '';
-  const dark = hasCode(fault, 'link.no-carrier') ? nodes.find(({ name }) => name === fault.node) : undefined;
-  // Names the interface, which is what has to be found in the rack.
-  if (dark !== undefined) return asStep(`ip -br address show to ${addressOf(dark.name)}`, dark.name);
+  const unplugged = hasCode(fault, 'link.no-carrier')
+    ? nodes.find(({ name }) => name === fault.node)
+    : undefined;
+  // This command prints the interface name, which the operator needs to find the cable.
+  if (unplugged !== undefined)
+    return asStep(`ip -br address show to ${addressOf(unplugged.name)}`, unplugged.name);
   const other = fault.nodes?.find((name) => name !== node) ?? nodes.find(({ local }) => !local)?.name;
   const size = hasCode(fault, 'link.mtu') ? '-M do -s 1472 ' : '';
   return asStep(`ping -c 3 ${size}-I ${addressOf(node)} ${addressOf(other)}`, node);
@@ -63,7 +66,7 @@ function lateness({ timing, node }: StatusDocument): readonly Finding[] {
   const { proposal, warntime, deadtime } = timing ?? {};
   if (!proposal || deadtime === undefined || warntime === undefined) return [];
   if (proposal.deadtime <= deadtime) return [];
-  const text = `heartbeats come so late at ${node} that a deadtime of ${deadtime / 1_000} s is too short; ${Math.ceil(proposal.deadtime / 100) / 10} s would do`;
+  const text = `heartbeats reach ${node} too late for a deadtime of ${deadtime / 1_000} s; use at least ${Math.ceil(proposal.deadtime / 100) / 10} s`;
   return [
     {
       area: 'links',
@@ -80,5 +83,5 @@ export function linksWell({ nodes }: StatusDocument): readonly Well[] {
   const names = others[0]?.links.map(({ name }) => name) ?? [];
   if (names.length === 0) return [];
   const verb = names.length === 1 ? 'is' : 'are';
-  return [{ area: 'links', text: `${listed(names)} ${verb} up, both ways` }];
+  return [{ area: 'links', text: `${listed(names)} ${verb} up in both directions` }];
 }

@@ -1,4 +1,4 @@
-/** Judges what the nodes tell of themselves: daemon, key file, clock, disk, what they lack for cluster.xml. Pure. */
+/** Checks each node's own report: daemon, key file, clock, disk, and the prerequisites of cluster.xml. */
 
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
@@ -15,15 +15,15 @@ import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, drbdWell } from './storage.ts';
 
-interface Seen {
+interface NodeReport {
   readonly node: string;
   readonly look: MemberLook;
 }
 
-/** Clocks may differ by that much: nothing in Picket depends on them, but who reads two logs does. */
+/** The tolerated clock difference. Picket does not depend on synchronized clocks, but comparing logs does. */
 const CLOCKS_DIFFER: Millis = 1_000;
-/** Room for the ledger, events and logs of days. */
-const LITTLE_ROOM = 100 * 1024 ** 2;
+/** Enough space for the ledger and several days of events and logs. */
+const MIN_FREE_BYTES = 100 * 1024 ** 2;
 const SLOW_WRITE: Millis = 1_000;
 
 const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
@@ -35,7 +35,7 @@ const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
 export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {
   return nodes.flatMap((one) => {
     const { node, look } = one;
-    if (look === null) return unseen(one);
+    if (look === null) return withoutReport(one);
     return [
       ...hostFindings(node, look.host, now),
       ...keyFindings(node, look, nodes),
@@ -50,16 +50,20 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
   });
 }
 
-/** A node that is no member is told of by the status. */
-function unseen({ node, problem, absence = legacy.absenceOf(problem) }: DoctorNode): readonly Finding[] {
+/** The cluster checks report a node that is not a member. */
+function withoutReport({
+  node,
+  problem,
+  absence = legacy.absenceOf(problem),
+}: DoctorNode): readonly Finding[] {
   if (absence === 'not-member') return [];
   const isOld = absence === 'too-old';
-  const text = isOld ? `${node} can't tell how its host is: its picketd is older` : `${node}: ${problem}`;
+  const text = isOld ? `cannot check the host of ${node}: its picketd is too old` : `${node}: ${problem}`;
   const steps = [isOld ? asStep('picket --version', node) : asStep('systemctl status picket', node)];
   return [{ area: 'daemon', severity: isOld ? 'warning' : 'error', nodes: [node], text, steps }];
 }
 
-/** What a host tells also without its daemon. */
+/** The host checks, which also work when the daemon is not running. */
 export function hostFindings(
   node: string,
   { unit, clock, disk, slowest, silent, silentAreas }: HostFacts,
@@ -81,25 +85,26 @@ export function hostFindings(
     add(area, area === 'disk' ? 'error' : 'warning', text, AFTER_TIMEOUT[area] ?? 'picket check');
   }
   if (unit !== undefined && !unit.atBoot)
-    add('daemon', 'error', 'picketd does not start when the host boots', 'systemctl enable picket');
+    add('daemon', 'error', 'picketd is not enabled at boot', 'systemctl enable picket');
   if (unit !== undefined && unit.restarts > 0) {
-    const last = unit.since === null ? '' : `, the last time at ${clockTime(unit.since, now)}`;
-    const text = `picketd ended with an error and was started again ${times(unit.restarts)}${last}`;
+    const last = unit.since === null ? '' : `, most recently at ${clockTime(unit.since, now)}`;
+    const text = `picketd exited with an error and was restarted ${times(unit.restarts)}${last}`;
     add('daemon', 'warning', text, 'journalctl -u picket -p warning -n 50');
   }
   if (disk?.readOnly === true)
     add('disk', 'error', `${disk.path} is read-only (${disk.mount})`, 'journalctl -k -p err -n 20');
-  else if (disk !== undefined && disk.free < LITTLE_ROOM) {
-    const text = `only ${bytes(disk.free)} are free under ${disk.path} (${disk.mount}); ${bytes(LITTLE_ROOM)} should be`;
+  else if (disk !== undefined && disk.free < MIN_FREE_BYTES) {
+    const text = `only ${bytes(disk.free)} free for ${disk.path} (${disk.mount}); at least ${bytes(MIN_FREE_BYTES)} is recommended`;
     add('disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
-    const text = `the disk under ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every decision waits for one`;
+    const text = `the disk that holds ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every cluster decision requires a write`;
     add('disk', 'warning', text, 'journalctl -k -p warning -n 20', slowest.at);
   }
   if (clock !== undefined && !clock.synchronised) {
-    const by = clock.by === '' ? 'nothing runs that would do it' : `${clock.by} runs, but has not done it`;
-    add('clocks', 'warning', `the clock is not synchronised: ${by}`, clock.mend);
+    const by =
+      clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
+    add('clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
   }
   return found;
 }
@@ -109,12 +114,12 @@ function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode
   const good = all.find(
     ({ node: other, look }) => other !== node && look?.key.problem === '' && look.key.foreign.length === 0,
   )?.node;
-  // Refused with the reason, and what to do first, where that would cut nodes off.
+  // If a reload would disconnect nodes, it is refused with the reason and the remedy.
   const copy =
     good === undefined ? asStep('picket reload', node) : asStep(['scp', `${good}:${path}`, path], node);
   if (problem !== '') return [keyFinding(node, { ...legacyKeyProblem(problem), ...key }, copy)];
   if (foreign.length === 0) return [];
-  const text = `${path} is not the key that ${listed(foreign)} ${foreign.length === 1 ? 'uses' : 'use'}: after its next start ${node} would be alone`;
+  const text = `${path} differs from the key that ${listed(foreign)} ${foreign.length === 1 ? 'uses' : 'use'}, so ${node} cannot rejoin after its next restart`;
   return [keyFinding(node, { summary: text, steps: [] }, copy)];
 }
 
@@ -131,15 +136,13 @@ export function keyFinding(
 function clockFindings({ node, clock, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
   const here = all.find((one) => one.look !== null && one.clock === null);
   if (clock === null || here === undefined || Math.abs(clock.ahead) - clock.unsure < CLOCKS_DIFFER) return [];
-  // The clock that nobody keeps is the wrong one, if only one is.
+  // If only one clock is unsynchronized, that one is wrong.
   const isOurs = look?.host.clock?.synchronised === true && here.look?.host.clock?.synchronised === false;
   const wrong = isOurs ? here : { node, look };
-  const mend = wrong.look?.host.clock?.mend ?? 'timedatectl status';
+  const fix = wrong.look?.host.clock?.mend ?? 'timedatectl status';
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
-  const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} that of ${here.node}`;
-  return [
-    { area: 'clocks', severity: 'error', nodes: [wrong.node], text, steps: [asStep(mend, wrong.node)] },
-  ];
+  const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
+  return [{ area: 'clocks', severity: 'error', nodes: [wrong.node], text, steps: [asStep(fix, wrong.node)] }];
 }
 
 /** A problem that `picket check` reports. `check` is the command that shows its place in the file. */
@@ -148,31 +151,38 @@ export function problemFinding(node: string, problem: ConfigProblem, check: Step
   return { area, severity, ...withRemedy(node, problem, check) };
 }
 
-/** One line for each area; whoever prints them leaves out those with errors. */
+/** One line for each area. The caller omits the areas that have errors. */
 export function nodesWell({ nodes }: DoctorResult): readonly Well[] {
-  const seen = nodes.flatMap(({ node, look }): readonly Seen[] => (look === null ? [] : [{ node, look }]));
-  if (seen.length === 0) return [];
-  const names = listed(seen.map(({ node }) => node));
-  const since = seen.map(({ node, look }) => `${node} for ${duration(look.left - look.started)}`);
-  const isAtBoot = seen.every(({ look }) => look.host.unit?.atBoot === true);
+  const reports = nodes.flatMap(({ node, look }): readonly NodeReport[] =>
+    look === null ? [] : [{ node, look }],
+  );
+  if (reports.length === 0) return [];
+  const names = listed(reports.map(({ node }) => node));
+  const since = reports.map(({ node, look }) => `${node} for ${duration(look.left - look.started)}`);
+  const isAtBoot = reports.every(({ look }) => look.host.unit?.atBoot === true);
   const well: Well[] = [
-    { area: 'daemon', text: `picketd runs on ${listed(since)}${isAtBoot ? ', and starts at boot' : ''}` },
-    { area: 'key file', text: seen.length > 1 ? `good, and the same on ${names}` : `good on ${names}` },
+    {
+      area: 'daemon',
+      text: `picketd is running on ${listed(since)}${isAtBoot ? ', and is enabled at boot' : ''}`,
+    },
+    { area: 'key file', text: reports.length > 1 ? `valid and identical on ${names}` : `valid on ${names}` },
   ];
-  const disks = seen.flatMap(({ node, look }) =>
+  const disks = reports.flatMap(({ node, look }) =>
     look.host.disk === undefined ? [] : [`${bytes(look.host.disk.free)} free on ${node}`],
   );
   if (disks.length > 0) well.push({ area: 'disk', text: listed(disks) });
-  well.push(...drbdWell(seen.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
+  well.push(...drbdWell(reports.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
   const apart = nodes.flatMap(({ clock }) => (clock === null ? [] : [Math.abs(clock.ahead) + clock.unsure]));
-  const kept = seen.filter(({ look }) => look.host.clock?.synchronised === true).map(({ node }) => node);
-  const words = [
+  const synchronized = reports
+    .filter(({ look }) => look.host.clock?.synchronised === true)
+    .map(({ node }) => node);
+  const parts = [
     ...(apart.length > 0
       ? [`${names} differ by less than ${took(Math.ceil(Math.max(1, ...apart) / 100) * 100)}`]
       : []),
-    ...(kept.length > 0 ? [`synchronised on ${listed(kept)}`] : []),
+    ...(synchronized.length > 0 ? [`synchronized on ${listed(synchronized)}`] : []),
   ];
-  if (words.length > 0) well.push({ area: 'clocks', text: words.join('; ') });
+  if (parts.length > 0) well.push({ area: 'clocks', text: parts.join('; ') });
   return well;
 }
 

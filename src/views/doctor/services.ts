@@ -1,4 +1,4 @@
-/** Judges the services of a status document: failed, restarting again and again, left alone, forgotten. Pure. */
+/** Checks for services that have failed, are flapping, are frozen, or have been disabled for a long time. */
 
 import type { MemberLook } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -9,7 +9,7 @@ import { stuckText } from '../status/services.ts';
 import { type Finding, FORGOTTEN, type Well } from './finding.ts';
 
 export function serviceFindings(status: StatusDocument): readonly Finding[] {
-  return status.services.flatMap((service) => judge(service, status));
+  return status.services.flatMap((service) => findingsFor(service, status));
 }
 
 /** Copies that the node found during this run of doctor, before the periodic probe has reported them. */
@@ -25,7 +25,7 @@ export function strayFindings(node: string, { strays = [], status }: MemberLook)
   });
 }
 
-function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly Finding[] {
+function findingsFor(service: ServiceStatus, { view, at }: StatusDocument): readonly Finding[] {
   const { id, state, owner, since, why, steps = [], unsteady, frozen, partial = [] } = service;
   const about = { area: 'services', nodes: owner === null ? [] : [owner], since } as const;
   const found: Finding[] = [];
@@ -33,27 +33,30 @@ function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly F
     found.push({ ...about, severity, text, steps: [picket(verb, id)] });
   };
   if (state === 'failed' || state === 'error') {
-    // Disabled and enabled again it starts anew; who only disables it has forgotten it by noon.
+    // The steps include `enable`, because a service that is only disabled is easily forgotten.
     const text = `${stuckText(service)}: ${service.summary ?? withoutRemedy(why, steps)}`;
-    const wayOut = steps.length > 0 ? steps : [picket('explain', id)];
-    found.push({ ...about, severity: 'error', text, steps: wayOut });
+    const remedy = steps.length > 0 ? steps : [picket('explain', id)];
+    found.push({ ...about, severity: 'error', text, steps: remedy });
   } else if (unsteady !== undefined) {
     const { node, count, why: cause } = unsteady;
-    const text = `${id} does not stay up on ${node}: it has failed ${count} times, the last time: ${cause}`;
+    const text = `${id} keeps failing on ${node} (${count} times): ${cause}`;
     const canMove = (view?.members.length ?? 0) > 1 && service.only === undefined;
     const steps = [picket(canMove ? 'relocate' : 'explain', id)];
     found.push({ ...about, nodes: [node], since: unsteady.since, severity: 'error', text, steps });
   } else if (state === 'disabled' && at - since > FORGOTTEN) {
     add('warning', `${id} is disabled: ${why}`, 'enable');
   }
-  for (const { resource, state: its, why: cause } of partial) {
-    const what = its === 'may-run' ? `${resource} of ${id} may still run` : `${id} runs without ${resource}`;
+  for (const { resource, state: partState, why: cause } of partial) {
+    const what =
+      partState === 'may-run'
+        ? `${resource} of ${id} may still be running`
+        : `${id} is running without ${resource}`;
     add('error', `${what}: ${cause}`, 'repair');
   }
   if (frozen) {
     const { since: _, ...rest } = about;
     const { who = '', since: from } = service.frozenBy ?? {};
-    const text = `${id} is frozen${by(who)}: not monitored, so it may be down; not restarted, not moved`;
+    const text = `${id} is frozen${by(who)}; a frozen service is not monitored, restarted or moved, and may be down`;
     const when = from === undefined ? {} : { since: from };
     found.push({ ...rest, ...when, severity: 'warning', text, steps: [picket('thaw', id)] });
   }
@@ -63,7 +66,7 @@ function judge(service: ServiceStatus, { view, at }: StatusDocument): readonly F
 export function servicesWell(status: StatusDocument): readonly Well[] {
   if (status.view === null || status.services.length === 0) return [];
   const { members } = status.view;
-  // The ledger keeps what a lost node ran as it was, until that node is fenced.
+  // The ledger keeps the last state of a lost node's services until that node is fenced.
   const stateOf = ({ state, owner }: ServiceStatus): string =>
     owner === null || members.includes(owner) ? state : `on ${owner}, which is lost`;
   const states = [...Map.groupBy(status.services, stateOf)];

@@ -1,4 +1,4 @@
-/** The report of `picket doctor` as text and as JSON. Pure. */
+/** Formats the report of `picket doctor` as text and as JSON. */
 
 import { conditionText } from '#src/conditions/step.ts';
 import { listed } from '#src/conditions/words.ts';
@@ -10,14 +10,14 @@ import { type Finding, lineOf, type Report } from './finding.ts';
 export function reportText({ findings, well }: Report, now: Millis, { palette, width }: Look): string {
   const lines = findings.flatMap((one) => {
     const { severity, text, nodes, since, steps } = one;
-    const word = severity === 'error' ? 'error' : 'warning';
+    const label = severity === 'error' ? 'error' : 'warning';
     const paint = severity === 'error' ? palette.bad : palette.careful;
     const where =
       nodes.length === 0 || nodes.every((node) => text.split(/[\s,:()]+/).includes(node))
         ? ''
         : `${listed(nodes)}: `;
     return [
-      ...columns([[{ text: word, paint }, { text: `${where}${text}` }]], width, 0),
+      ...columns([[{ text: label, paint }, { text: `${where}${text}` }]], width, 0),
       ...(since === undefined ? [] : [`    since ${sinceText(since, now)}`]),
       `    ${palette.dim(`${placeOf(one)}:`)} ${lineOf(steps)}`,
     ];
@@ -33,7 +33,7 @@ function placeOf({ steps: [step] }: Finding): string {
   return `${when}${step?.on === undefined ? 'run' : `on ${step.on}`}`;
 }
 
-/** The command stands there as it is typed, too: who reads JSON in a hurry need not quote it. */
+/** Includes each command as a quoted command line, so that it can be copied from the JSON. */
 export function reportFields({ findings, well }: Report): object {
   return {
     findings: findings.map(({ steps, ...rest }) => ({ ...rest, command: lineOf(steps), steps })),

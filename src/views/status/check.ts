@@ -1,6 +1,6 @@
 /**
- * `picket status --check`: the cluster in one line and an exit code, as monitoring systems expect them from a plugin
- * (Nagios, Icinga, Naemon, Checkmk ...). Pure.
+ * `picket status --check`: summarizes the cluster in one line and an exit code, following the plugin convention of Nagios,
+ * Icinga, Naemon and Checkmk.
  */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -11,7 +11,6 @@ import { redundancy } from './redundancy.ts';
 import { failedServices } from './services.ts';
 import { newWarnings } from './trouble.ts';
 
-/** The convention's exit codes. */
 const CODES = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const;
 
 export interface Verdict {
@@ -20,28 +19,28 @@ export interface Verdict {
   readonly reasons: readonly string[];
 }
 
-/** Reasons and names in one line; the rest is counted. */
+/** The most reasons or names that are listed; the rest are counted. */
 const SHOWN = 4;
 
 export function check(status: StatusDocument): Verdict {
-  const critical = disasters(status);
-  const reasons = [...critical, ...worries(status)];
+  const critical = criticalReasons(status);
+  const reasons = [...critical, ...warningReasons(status)];
   if (reasons.length > 0) return verdict(critical.length > 0 ? 'CRITICAL' : 'WARNING', reasons);
   const started = status.services.filter(({ state }) => state === 'started').length;
   const others = status.services.length - started;
-  const rest = others === 0 ? '' : `, ${others} not wanted or on the move`;
+  const rest = others === 0 ? '' : `, ${others} inactive or migrating`;
   return verdict('OK', [`${status.nodes.length} nodes, ${started} services started${rest}`]);
 }
 
-/** picketd did not answer: nobody knows. */
+/** The verdict if picketd does not respond. */
 export function unknown(why: string): Verdict {
   return verdict('UNKNOWN', [why]);
 }
 
-/** `PICKET CRITICAL: ...`. What follows a `|` would be read as measurements. */
+/** `PICKET CRITICAL: ...`. Monitoring systems would parse the text after a `|` as performance data. */
 export function checkLine({ state, reasons }: Verdict): string {
   const shown = reasons.slice(0, SHOWN);
-  if (reasons.length > SHOWN) shown.push(`and ${reasons.length - SHOWN} more: picket status`);
+  if (reasons.length > SHOWN) shown.push(`and ${reasons.length - SHOWN} more (see picket status)`);
   return oneLine(`PICKET ${state}: ${shown.join('; ')}`).replaceAll('|', '/');
 }
 
@@ -52,11 +51,11 @@ function verdict(state: Verdict['state'], reasons: readonly string[]): Verdict {
 /** The reasons without the details that the web page lists in full below them. */
 export function headlines(status: StatusDocument): readonly string[] {
   const { state, reasons } = check(status);
-  return state === 'OK' ? reasons : [...disasters(status, true), ...worries(status, true)];
+  return state === 'OK' ? reasons : [...criticalReasons(status, true), ...warningReasons(status, true)];
 }
 
-/** Something does not run that should, or nothing could be started. */
-function disasters(status: StatusDocument, brief = false): readonly string[] {
+/** A service is down although it should be running, or no service can be started. */
+function criticalReasons(status: StatusDocument, brief = false): readonly string[] {
   const { view, waits, nodes, services } = status;
   const detail = (text: string): string => (brief ? '' : `: ${text}`);
   if (view === null) {
@@ -69,7 +68,7 @@ function disasters(status: StatusDocument, brief = false): readonly string[] {
     ...(view.quorate ? [] : [`not quorate${detail(view.reason)}`]),
     ...lost.map(({ name }) => {
       const waiting = services.filter(({ owner }) => owner === name).length;
-      return `${name} is lost and not fenced yet, ${waiting} ${waiting === 1 ? 'service waits' : 'services wait'} for that`;
+      return `${name} is lost and not fenced yet (${waiting} ${waiting === 1 ? 'service' : 'services'} waiting)`;
     }),
     ...about(failedServices(status), 'failed'),
     ...about(
@@ -80,15 +79,15 @@ function disasters(status: StatusDocument, brief = false): readonly string[] {
 }
 
 function isDown({ state, only }: ServiceStatus, members: readonly string[]): boolean {
-  // An instance for a node that is away is missed by nobody.
-  const isAway = only !== undefined && !members.includes(only);
-  return !isAway && (state === 'stopped' || state === 'uninitialized');
+  // An instance that is bound to an offline node is not expected to run.
+  const isOffline = only !== undefined && !members.includes(only);
+  return !isOffline && (state === 'stopped' || state === 'uninitialized');
 }
 
-const PASSING = ['starting', 'stopping', 'recovering', 'recoverable', 'checking'];
+const TRANSITIONAL = ['starting', 'stopping', 'recovering', 'recoverable', 'checking'];
 
-/** It runs, but the next failure may not be survived, or somebody has to look at it some time. */
-function worries(status: StatusDocument, brief = false): readonly string[] {
+/** The services are running, but the cluster may not survive the next failure, or it needs attention eventually. */
+function warningReasons(status: StatusDocument, brief = false): readonly string[] {
   const { view, services, locked, maintenance, nodes } = status;
   if (view === null) return [];
   const missing = redundancy(status);
@@ -104,19 +103,19 @@ function worries(status: StatusDocument, brief = false): readonly string[] {
     ...(locked === undefined ? [] : ['the cluster is locked']),
     ...about(
       services.filter(({ unsteady }) => unsteady !== undefined),
-      'not staying up',
+      'failing repeatedly',
     ),
     ...about(
       services.filter(({ partial }) => partial !== undefined),
-      'started in part',
+      'partially started',
     ),
     ...about(frozen, 'frozen'),
     ...about(
-      services.filter(({ state, unsteady }) => unsteady === undefined && PASSING.includes(state)),
-      'on the way',
+      services.filter(({ state, unsteady }) => unsteady === undefined && TRANSITIONAL.includes(state)),
+      'in transition',
     ),
-    ...(none.length === 0 ? [] : [`${listed(none)} can't be fenced`]),
-    ...(some.length === 0 ? [] : [`${listed(some)} can be fenced from some nodes only`]),
+    ...(none.length === 0 ? [] : [`${listed(none)} cannot be fenced`]),
+    ...(some.length === 0 ? [] : [`${listed(some)} can only be fenced from some nodes`]),
     ...(brief ? [] : newWarnings(status, thaws).map(({ text }) => text)),
   ];
 }

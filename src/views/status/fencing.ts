@@ -1,4 +1,4 @@
-/** Fencing as `picket status` and `picket fences` show it: who could be fenced, and who was. Pure. */
+/** The fencing sections of `picket status` and `picket fences`: which nodes can be fenced, and which were. */
 
 import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -13,17 +13,17 @@ import { since } from '../times.ts';
 
 type Rows = readonly (readonly Cell[])[];
 
-/** Whether each node could be fenced now; no rows from a daemon that does not say. */
+/** Whether each node can be fenced now; empty if the daemon does not report that. */
 export function fencingRows(status: StatusDocument, palette: Palette): Rows {
   const rows = status.nodes.flatMap(({ name, fencing }): Rows => {
     if (fencing === undefined) return [];
     const armed = { text: fencing.armed, paint: palette[ARMED_COLORS[fencing.armed]] };
     return [[{ text: name }, armed, { text: proven(fencing, status.at) }, { text: fencing.why }]];
   });
-  return rows.length === 0 ? [] : [head(['Node', 'Armed', 'Proven', 'Why'], palette), ...rows];
+  return rows.length === 0 ? [] : [head(['Node', 'Armed', 'Verified', 'Why'], palette), ...rows];
 }
 
-/** `all nodes can be fenced, last proven ...`; undefined when a node could not be fenced now, or that is not known. */
+/** `all nodes can be fenced, last verified ...`; undefined unless every relevant node is known to be fenceable. */
 export function calmFencing(status: StatusDocument): string | undefined {
   const nodes = toBeFenced(status);
   if (nodes.length === 0 || !nodes.every(({ fencing }) => fencing?.armed === 'yes')) return undefined;
@@ -33,34 +33,34 @@ export function calmFencing(status: StatusDocument): string | undefined {
   const [first] = never.filter(({ name }) => status.view?.members.includes(name));
   if (first !== undefined) {
     const unproven = listed(never.map(({ name }) => name));
-    return `${able}, not yet tried on ${unproven} (on a quiet day: ${commandLine(picket('fence', first.name, '--test'))})`;
+    return `${able}, not yet tested for ${unproven} (run: ${commandLine(picket('fence', first.name, '--test'))})`;
   }
   const proofs = nodes.flatMap(({ fencing }) => fencing?.proven?.at ?? []);
-  return proofs.length === 0 ? able : `${able}, last proven ${since(Math.min(...proofs), status.at)}`;
+  return proofs.length === 0 ? able : `${able}, last verified ${since(Math.min(...proofs), status.at)}`;
 }
 
 /**
- * Nodes of which it matters now whether they can be fenced. Of the only member that is left nobody expects it. That a node which is away,
- * or one that a waiting node misses, "can be fenced" reads like advice to do so.
+ * The nodes whose fencing state is relevant now. The only remaining member is not expected to be fenceable, and reporting
+ * that an offline node "can be fenced" would read like advice to fence it.
  */
 export function toBeFenced({ nodes, view, node }: StatusDocument): readonly NodeStatus[] {
   const [only, ...others] = view?.members ?? [node];
   return nodes.filter(({ name, standing, fencing }) => {
     if (fencing === undefined || (others.length === 0 && name === only)) return false;
-    const isAway = view === null || standing === 'fenced' || standing === 'left' || standing === 'never';
-    return !isAway || fencing.armed === 'no';
+    const isOffline = view === null || standing === 'fenced' || standing === 'left' || standing === 'never';
+    return !isOffline || fencing.armed === 'no';
   });
 }
 
-/** A sentence for each that could not be fenced now. What a warning says of a device is not said again. */
+/** One row for each node that cannot be fenced now. It does not repeat a warning about the device. */
 export function unarmed(status: StatusDocument, palette: Palette): Rows {
-  const told = new Set(
+  const warned = new Set(
     conditionsOf(status).flatMap((one) => (hasCode(one, 'fence.device-failed') ? [one.node] : [])),
   );
   return toBeFenced(status).flatMap(({ name, standing, fencing }): Rows => {
     if (fencing === undefined || fencing.armed === 'yes') return [];
-    // Of a lost node the wait for its fence tells more.
-    const why = told.has(name) || standing === 'lost' ? 'see above' : fencing.why;
+    // For a lost node, the wait for its fence has more detail.
+    const why = warned.has(name) || standing === 'lost' ? 'see above' : fencing.why;
     const text = `${ARMED[fencing.armed]}${why === '' ? '' : `: ${why}`}`;
     return [[{ text: name }, { text, paint: palette[ARMED_COLORS[fencing.armed]] }]];
   });
@@ -68,19 +68,19 @@ export function unarmed(status: StatusDocument, palette: Palette): Rows {
 
 export const ARMED = {
   yes: 'can be fenced',
-  no: "can't be fenced",
-  partly: 'can be fenced from some nodes only',
-  unknown: 'not known yet whether it can be fenced',
+  no: 'cannot be fenced',
+  partly: 'can only be fenced from some nodes',
+  unknown: 'fencing not checked yet',
 } as const;
 
-/** Which node was fenced last, and when; undefined without a fence, and while the last one goes on, which is a wait. */
+/** The last completed fence; undefined if there is none, or while a fence is in progress and shown as a wait. */
 export function lastFence({ fences, at }: StatusDocument): string | undefined {
   const last = fences.find(({ state }) => state !== 'called-off');
   if (last === undefined || last.ended === null || last.state !== 'fenced') return undefined;
-  return `${last.node} ${since(last.ended, at)}${by(last.by)}, ${methodOf(last)}; more: ${commandLine(picket('fences'))}`;
+  return `${last.node} ${since(last.ended, at)}${by(last.by)}, ${methodOf(last)}; history: ${commandLine(picket('fences'))}`;
 }
 
-/** `fences`: the newest first. */
+/** `fences` is sorted newest first. */
 export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[], palette: Palette): Rows {
   if (fences.length === 0) return [];
   const rows = fences.map((fence): readonly Cell[] => [

@@ -1,4 +1,4 @@
-/** The lockspaces of `picket status`: which nodes have them, and while one is blocked, since when and why. */
+/** The lockspaces in `picket status`: their nodes and, if one is blocked, since when and why. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Cell, Palette } from '../columns.ts';
@@ -9,18 +9,18 @@ export function lockspaceRows(
   palette: Palette,
 ): readonly (readonly Cell[])[] {
   if (lockspaces.length === 0) return [];
-  const isQuiet = lockspaces.every(({ state }) => state === 'running');
-  const head = ['Lockspace', 'State', 'Nodes', ...(isQuiet ? [] : ['Since', 'Why'])];
+  const allRunning = lockspaces.every(({ state }) => state === 'running');
+  const head = ['Lockspace', 'State', 'Nodes', ...(allRunning ? [] : ['Since', 'Why'])];
   const rows = lockspaces.map((one): readonly Cell[] => [
     { text: one.name },
     { text: one.state, paint: one.state === 'running' ? palette.good : palette.bad },
     { text: one.nodes.join(', ') || '-' },
-    ...(isQuiet ? [] : [{ text: since(one.since, at) }, { text: one.why }]),
+    ...(allRunning ? [] : [{ text: since(one.since, at) }, { text: one.why }]),
   ]);
   return [head.map((text) => ({ text, paint: palette.dim })), ...rows];
 }
 
-/** `2 running (images, lvm_vg0)`; undefined where there is none, or one that is blocked. */
+/** `2 running (images, lvm_vg0)`; undefined if there are no lockspaces or one is blocked. */
 export function calmLockspaces({ lockspaces = [] }: StatusDocument): string | undefined {
   const isCalm = lockspaces.length > 0 && lockspaces.every(({ state }) => state === 'running');
   return isCalm

@@ -1,4 +1,4 @@
-/** The nodes of `picket status`: who is in, since when, how each link is, and why when something is wrong. */
+/** The nodes in `picket status`: their membership, their links and the reasons for any problems. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
@@ -7,14 +7,14 @@ import { duration } from '#src/config/lengths-of-time.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
-/** `node1 (this node), node2; all links up`; undefined when something about a node needs a line of its own. */
+/** `node1 (this node), node2; all links up`; undefined if any node needs its own line. */
 export function calmNodes({ nodes: all, view }: StatusDocument): string | undefined {
   const nodes = withoutDeafLinks(all);
-  if (nodes.length === 0 || view === null || !nodes.every(isCalm)) return undefined;
+  if (nodes.length === 0 || view === null || !nodes.every(isHealthy)) return undefined;
   return `${nodes.map(nameText).join(', ')}; all links up`;
 }
 
-function isCalm(node: NodeStatus): boolean {
+function isHealthy(node: NodeStatus): boolean {
   return (
     node.standing === 'member' &&
     isPeerExpected(node) &&
@@ -25,33 +25,34 @@ function isCalm(node: NodeStatus): boolean {
 
 /** A sentence for each node. It omits the reasons for links that a warning on the same screen explains. */
 export function nodeSentences(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
-  const told = conditionsOf(status).flatMap(({ link }) => link ?? []);
-  // A link has two ends: beside a member on which one is down, "all links up" would contradict it.
+  const explained = conditionsOf(status).flatMap(({ link }) => link ?? []);
+  // A link has two ends, so "all links up" on one member would contradict a link that is down on another.
   const isLinkDown = status.nodes.some(
     ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
   );
-  // Without another member nothing is known of the links.
-  const calm = isLinkDown || status.view?.members.length === 1 ? 'member' : 'member, all links up';
+  // Without another member, the state of the links is unknown.
+  const healthy = isLinkDown || status.view?.members.length === 1 ? 'member' : 'member, all links up';
   return withoutDeafLinks(status.nodes).map((node): readonly Cell[] => {
     if (status.view === null) {
-      const text = [nodeBefore(node, status), ...strangeLinks(node, status)].join('; ');
+      const text = [stateWithoutView(node, status), ...unexpectedLinkFaults(node, status)].join('; ');
       return [{ text: nameText(node) }, { text, paint: palette.careful }];
     }
     const paint = nodePaint(node, palette);
-    if (isCalm(node)) return [{ text: nameText(node) }, { text: calm, paint }];
+    if (isHealthy(node)) return [{ text: nameText(node) }, { text: healthy, paint }];
     const isMember = node.standing === 'member';
     const down = node.links.filter(({ up }) => isMember && !up).map(({ name }) => `${name} DOWN`);
     const standing = standingText(node);
     const state = isMember ? standing : `${standing} since ${since(node.since, status.at)}`;
-    const why = [...reasons(node), ...(isMember ? linkReasons(node, told) : strangeLinks(node, status))].join(
-      '; ',
-    );
+    const why = [
+      ...reasons(node),
+      ...(isMember ? linkReasons(node, explained) : unexpectedLinkFaults(node, status)),
+    ].join('; ');
     const text = `${[state, ...down].join(', ')}${why === '' ? '' : `: ${why}`}`;
     return [{ text: nameText(node) }, { text, paint }];
   });
 }
 
-/** The nodes; of the others only links that work here: with a cable pulled here, nothing is known of theirs. */
+/** Omits the peers' links that are down on this node, because their state cannot be observed from here. */
 export function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeStatus[] {
   const own = nodes.find(({ local }) => local)?.links ?? [];
   const deaf = new Set(own.flatMap(({ name, up }) => (up ? [] : [name])));
@@ -65,14 +66,17 @@ function isSilent({ silent, reason }: NodeStatus['links'][number]): boolean {
   return silent ?? legacy.isSilentLink(reason);
 }
 
-/** Of a node that is away it goes without saying that its links are silent. */
-function strangeLinks({ name: node, links: all }: NodeStatus, status: StatusDocument): readonly string[] {
+/** The link problems of an offline node, apart from missing heartbeats, which are expected. */
+function unexpectedLinkFaults(
+  { name: node, links: all }: NodeStatus,
+  status: StatusDocument,
+): readonly string[] {
   if (conditionsOf(status).some(({ alive }) => alive?.includes(node))) return [];
-  const strange = all.filter((link) => !link.up && !isSilent(link));
-  return byReason(strange.map(({ name, reason }) => [name, reason]));
+  const unexpected = all.filter((link) => !link.up && !isSilent(link));
+  return byReason(unexpected.map(({ name, reason }) => [name, reason]));
 }
 
-/** `lan0, lan1: no carrier`: each reason once. */
+/** Groups links by reason: `lan0, lan1: no carrier`. */
 function byReason(links: readonly (readonly [name: string, reason: string])[]): readonly string[] {
   return [...Map.groupBy(links, ([, reason]) => reason)].map(
     ([reason, same]) => `${same.map(([name]) => name).join(', ')}: ${reason}`,
@@ -85,7 +89,7 @@ export function nodeRows(status: StatusDocument, palette: Palette): readonly (re
   const rows = withoutDeafLinks(status.nodes).map((node): readonly Cell[] => [
     { text: nameText(node) },
     status.view === null
-      ? { text: nodeBefore(node, status), paint: palette.careful }
+      ? { text: stateWithoutView(node, status), paint: palette.careful }
       : { text: nodeState(node), paint: nodePaint(node, palette) },
     { text: since(node.since, status.at) },
     {
@@ -101,14 +105,17 @@ function nameText({ name, local }: NodeStatus): string {
   return local ? `${name} (this node)` : name;
 }
 
-/** State of a node while this node has no view. None is a member then; what is known of the others may be outdated. */
-function nodeBefore({ local, standing, peer }: NodeStatus, { state, viewEnded }: StatusDocument): string {
+/** The state of a node while this node has no view. No node is a member then, and the stored state may be outdated. */
+function stateWithoutView(
+  { local, standing, peer }: NodeStatus,
+  { state, viewEnded }: StatusDocument,
+): string {
   if (local) return state === 'joining' && viewEnded !== undefined ? 'up, without a view' : state;
   const known = `last known: ${standing}`;
   return peer === 'up' || peer === 'late' ? `${peer}, ${known}` : known;
 }
 
-/** Standing in the ledger, and the detector's state if it differs: a member may be late, one that left may be back. */
+/** The standing in the ledger, plus the detector's state if it differs, as for a member that is late. */
 function nodeState(node: NodeStatus): string {
   const state = standingText(node);
   return node.standby === undefined ? state : `${state}, standby`;
@@ -118,7 +125,7 @@ function standingText(node: NodeStatus): string {
   return isPeerExpected(node) ? node.standing : `${node.standing}, ${node.peer}`;
 }
 
-/** Whether the failure detector agrees with the ledger: a member is up, and any other node is silent. */
+/** Whether the failure detector agrees with the ledger: a member is up, and any other node sends no heartbeats. */
 function isPeerExpected({ standing, peer }: NodeStatus): boolean {
   return ['self', 'unknown', ...(standing === 'member' ? ['up'] : ['left', 'dead'])].includes(peer);
 }
@@ -140,7 +147,7 @@ function nodeWhy(node: NodeStatus): string {
   return [...reasons(node), ...linkReasons(node)].join('; ');
 }
 
-/** Without the way back that a daemon adds: it stands with what the node's absence means. */
+/** The reason without the daemon's advice on rejoining, which the redundancy line shows. */
 export function whyAway({ why, summary, steps = [] }: NodeStatus): string {
   return summary ?? legacy.whyAway(why, steps);
 }
@@ -149,25 +156,30 @@ function reasons(node: NodeStatus): readonly string[] {
   const parts = node.standing === 'member' ? [] : [whyAway(node)];
   if (node.standby !== undefined) parts.push(standbyWhy(node, node.standby.who));
   for (const { name, state, why } of node.health ?? []) {
-    if (state === 'failing') parts.push(`unwell (${name}): ${why}`);
+    if (state === 'failing') parts.push(`health check ${name} failed: ${why}`);
   }
   if (node.watchdog?.armed === false && node.standing === 'member') parts.push('its watchdog is not armed');
   return parts.filter((part) => part !== '');
 }
 
-function linkReasons({ links: all, local }: NodeStatus, told: readonly string[] = []): readonly string[] {
+function linkReasons(
+  { links: all, local }: NodeStatus,
+  explained: readonly string[] = [],
+): readonly string[] {
   return byReason(
     all.flatMap((link): readonly (readonly [string, string])[] => {
       const { name, up, silentFor, reason } = link;
-      if (up || told.includes(name)) return [];
+      if (up || explained.includes(name)) return [];
       if (local) return [[name, reason]];
-      const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
+      const silent =
+        silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;
       return [[name, isSilent(link) ? silent : `${reason}, ${silent}`]];
     }),
   );
 }
 
 function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {
-  if (reboot === undefined || reboot.failed !== null) return `in standby${by(who)}: picket online ${name}`;
-  return standing === 'member' ? `to be rebooted${by(who)}` : `reboots${by(who)}`;
+  if (reboot === undefined || reboot.failed !== null)
+    return `put in standby${by(who)} (to end it: picket online ${name})`;
+  return standing === 'member' ? `reboot requested${by(who)}` : `being rebooted${by(who)}`;
 }

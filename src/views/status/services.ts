@@ -1,6 +1,6 @@
 /**
- * The services of `picket status`: those that need attention first, the others in the order of cluster.xml. With many of
- * them only their number on each node, and a line for each that is not as it is wanted.
+ * The services in `picket status`: first those that need attention, then the rest in the order of cluster.xml. A large
+ * cluster shows counts for each node, and lists only the services that are not in their desired state.
  */
 
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -9,49 +9,51 @@ import { commandLine } from '#src/conditions/step.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
-/** With more services than this only those are listed that need a look. */
+/** With more services than this, only those that need attention are listed. */
 const FEW = 8;
-/** The most that are listed then. */
+/** The most services that are listed in that case. */
 const LISTED = 8;
 
-/** All services. */
 export function serviceRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
-  return rowsOf(looks(status), status, palette);
+  return rowsOf(assess(status), status, palette);
 }
 
-/** Services that need a person, and not only the fence of their owner. */
+/** The services that need an operator, excluding those that only wait for their owner to be fenced. */
 export function failedServices(status: StatusDocument): readonly ServiceStatus[] {
-  return looks(status).flatMap(({ service, orphaned, urgency }) =>
+  return assess(status).flatMap(({ service, orphaned, urgency }) =>
     urgency === 0 && !orphaned ? [service] : [],
   );
 }
 
-/** `service:a has failed on n1`: of a service that needs a person. */
+/** `service:a has failed on n1`, for a service that needs an operator. */
 export function stuckText({ id, state, owner }: ServiceStatus): string {
-  const words = state === 'failed' ? 'has failed' : state === 'error' ? 'is in error' : `is ${state}`;
+  const words =
+    state === 'failed' ? 'has failed' : state === 'error' ? 'is in the error state' : `is ${state}`;
   return `${id} ${words}${owner === null ? '' : ` on ${owner}`}`;
 }
 
 export interface ServiceSummary {
-  /** Number of services in each state on each node; empty where all services are listed. */
+  /** The number of services in each state on each node; empty if all services are listed. */
   readonly perNode: string;
   readonly rows: readonly (readonly Cell[])[];
-  /** Services that need a look and are not in `rows`. */
+  /** The number of services that need attention but are not in `rows`. */
   readonly unlisted: number;
 }
 
-/** `told`: ids of services about which the lines above have said why. */
+/** `told` holds the IDs of the services whose problems are already shown above the table. */
 export function serviceSummary(
   status: StatusDocument,
   told: ReadonlySet<string>,
   palette: Palette,
 ): ServiceSummary {
-  const all = looks(status).map((look) => ({ ...look, told: told.has(look.service.id) }));
+  const all = assess(status).map((assessment) => ({ ...assessment, told: told.has(assessment.service.id) }));
   if (all.length <= FEW) return { perNode: '', rows: rowsOf(all, status, palette), unlisted: 0 };
   const known = all.every(({ service }) => service.lastKnown === undefined);
-  // Who disabled a service may have forgotten it.
-  const isOpen = ({ urgency, service }: Look): boolean => urgency < 2 || service.state === 'disabled';
-  const open = known ? all.filter((look) => isOpen(look) && !look.orphaned && !look.told) : [];
+  // A disabled service is listed because it may have been forgotten.
+  const isOpen = ({ urgency, service }: Assessment): boolean => urgency < 2 || service.state === 'disabled';
+  const open = known
+    ? all.filter((assessment) => isOpen(assessment) && !assessment.orphaned && !assessment.told)
+    : [];
   const listed = open.toSorted((a, b) => a.urgency - b.urgency).slice(0, LISTED);
   return {
     perNode: perNode(all),
@@ -61,19 +63,19 @@ export function serviceSummary(
 }
 
 /** `node1: 19 started, 1 starting; node2: 20 started`. */
-function perNode(all: readonly Look[]): string {
+function perNode(all: readonly Assessment[]): string {
   const places = Map.groupBy(all, ({ service }) => service.owner ?? service.lastKnown?.owner ?? '');
   return [...places]
     .sort(([a], [b]) => (a === '' ? 1 : b === '' ? -1 : a.localeCompare(b, 'en', { numeric: true })))
     .map(([node, there]) => {
       const states = countsOf(there).map(([state, count]) => `${count} ${state}`);
-      return `${node === '' ? 'on no node' : node}: ${states.join(', ')}`;
+      return `${node === '' ? 'not running' : node}: ${states.join(', ')}`;
     })
     .join('; ');
 }
 
 function rowsOf(
-  all: readonly Look[],
+  all: readonly Assessment[],
   status: StatusDocument,
   palette: Palette,
 ): readonly (readonly Cell[])[] {
@@ -82,7 +84,7 @@ function rowsOf(
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
     .map(({ service, orphaned, urgency, told }): readonly Cell[] => {
-      // What the ledger says of a service that ran on a lost node is from before the loss.
+      // The ledger entry of a service on a lost node predates the loss.
       const lost =
         orphaned && service.state === 'started'
           ? status.nodes.find(({ name }) => name === service.owner)
@@ -90,7 +92,7 @@ function rowsOf(
       const why =
         lost === undefined || service.frozen
           ? whyText(service, urgency)
-          : `waits until ${lost.name} is fenced`;
+          : `waiting for ${lost.name} to be fenced`;
       return [
         { text: service.id },
         { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },
@@ -104,10 +106,10 @@ function rowsOf(
 
 /** Number of services in each state, the most frequent state first. */
 export function serviceCounts(status: StatusDocument): readonly (readonly [state: string, count: number])[] {
-  return countsOf(looks(status));
+  return countsOf(assess(status));
 }
 
-function countsOf(all: readonly Look[]): readonly (readonly [state: string, count: number])[] {
+function countsOf(all: readonly Assessment[]): readonly (readonly [state: string, count: number])[] {
   const counts = new Map<string, number>();
   for (const { service, orphaned } of all) {
     const state = orphaned ? 'with a lost owner' : (service.lastKnown?.state ?? service.state);
@@ -116,28 +118,32 @@ function countsOf(all: readonly Look[]): readonly (readonly [state: string, coun
   return [...counts].sort(([, a], [, b]) => b - a);
 }
 
-/** How urgent a service is. 0: a person must look. 1: in transition, or down for now. 2: as it is wanted. */
+/** 0: needs an operator. 1: in transition or temporarily down. 2: in its desired state. */
 type Urgency = 0 | 1 | 2;
 
-interface Look {
+interface Assessment {
   readonly service: ServiceStatus;
-  /** Whether the owner is lost and not fenced yet, whatever the ledger still says of the service. */
+  /** Whether the owner is lost and not fenced yet, regardless of the service's state in the ledger. */
   readonly orphaned: boolean;
   readonly urgency: Urgency;
-  /** Whether the screen has said why already. */
+  /** Whether the reason is already shown above the table. */
   readonly told?: boolean;
 }
 
-function looks(status: StatusDocument): Look[] {
+function assess(status: StatusDocument): Assessment[] {
   const lost = new Set(status.nodes.filter((node) => node.standing === 'lost').map((node) => node.name));
   return status.services.map((service) => {
     const orphaned = service.owner !== null && lost.has(service.owner);
-    return { service, orphaned, urgency: orphaned ? 0 : isAway(service, status) ? 2 : urgencyOf(service) };
+    return {
+      service,
+      orphaned,
+      urgency: orphaned ? 0 : isOnOfflineNode(service, status) ? 2 : urgencyOf(service),
+    };
   });
 }
 
-/** Whether this is an instance on a node that is away: it starts when that is back. */
-function isAway({ only, state }: ServiceStatus, { view }: StatusDocument): boolean {
+/** Whether this is an instance on an offline node, which starts when the node rejoins. */
+function isOnOfflineNode({ only, state }: ServiceStatus, { view }: StatusDocument): boolean {
   return only !== undefined && state === 'stopped' && view !== null && !view.members.includes(only);
 }
 
@@ -151,7 +157,7 @@ function urgencyOf(service: ServiceStatus): Urgency {
     case 'disabled':
       return 2;
     case 'unknown':
-      // Without a view all services are unknown; in a view, only one in a state of a later version.
+      // Without a view, all services are unknown. With a view, this state was set by a newer version.
       return service.lastKnown === undefined ? 0 : 1;
     default:
       return 1;
@@ -163,7 +169,7 @@ function stateText(service: ServiceStatus, orphaned: boolean): string {
   const flags = [
     ...(service.frozen ? ['frozen'] : []),
     ...(service.partial === undefined ? [] : ['partial']),
-    ...(service.unsteady !== undefined && state === 'started' ? ['unsteady'] : []),
+    ...(service.unsteady !== undefined && state === 'started' ? ['flapping'] : []),
   ];
   return flags.length === 0 ? state : `${state} [${flags.join(', ')}]`;
 }
@@ -182,30 +188,36 @@ function ownerText(service: ServiceStatus): string {
 
 function whyText(service: ServiceStatus, urgency: Urgency): string {
   const restarts = service.restarts > 0 ? `restarts: ${service.restarts}` : '';
-  const goesWithoutSaying = urgency === 2 || service.partial !== undefined;
-  const steady = service.frozen ? `left alone until ${typed('thaw', service)}` : service.why;
-  const running = service.unsteady === undefined ? steady : `does not stay up: ${service.unsteady.why}`;
-  const why = service.state !== 'started' ? service.why : goesWithoutSaying ? '' : running;
+  const isObvious = urgency === 2 || service.partial !== undefined;
+  const steady = service.frozen ? `unmanaged until ${commandFor('thaw', service)}` : service.why;
+  const running = service.unsteady === undefined ? steady : `keeps failing: ${service.unsteady.why}`;
+  const why = service.state !== 'started' ? service.why : isObvious ? '' : running;
   const parts = service.partial ?? [];
-  const isMendable = parts.length > 0 && parts.every(({ state }) => state === 'stopped');
-  const down = `${parts.map(partText).join(', ')}${isMendable ? `: ${typed('repair', service)}` : ''}`;
+  const isRepairable = parts.length > 0 && parts.every(({ state }) => state === 'stopped');
+  const down = `${parts.map(partText).join(', ')}${isRepairable ? `; run: ${commandFor('repair', service)}` : ''}`;
   const failed = (service.notTo ?? []).map(
     ({ node, why: words }) => `could not migrate to ${node}: ${words}`,
   );
-  return [down, far(service), why, ...failed, restarts].filter((part) => part !== '').join('; ');
+  return [down, migrationProgress(service), why, ...failed, restarts]
+    .filter((part) => part !== '')
+    .join('; ');
 }
 
-function typed(verb: string, { id }: ServiceStatus): string {
+function commandFor(verb: string, { id }: ServiceStatus): string {
   return commandLine(picket(verb, id));
 }
 
 /** Progress of a migration: `43 %, 1.2 GiB left`. */
-function far({ migration }: ServiceStatus): string {
+function migrationProgress({ migration }: ServiceStatus): string {
   const { percent = null, words = '' } = migration ?? {};
   return [percent === null ? '' : `${Math.floor(percent)} %`, words].filter((part) => part !== '').join(', ');
 }
 
 function partText({ resource, state, why }: ServicePartStatus): string {
-  const words = { stopped: 'is stopped', retried: 'is tried again', 'may-run': 'may run' } as const;
+  const words = {
+    stopped: 'is stopped',
+    retried: 'is being retried',
+    'may-run': 'may still be running',
+  } as const;
   return `${resource} ${words[state]} (${why})`;
 }

@@ -1,4 +1,4 @@
-/** `picket status` in text: first what is wrong or waited for, then what runs where. Pure: document in, lines out. */
+/** Renders `picket status` as text: first the problems, then what runs where. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
@@ -13,21 +13,19 @@ import { calmLockspaces, lockspaceRows } from './lockspaces.ts';
 import { calmNodes, nodeRows, nodeSentences } from './nodes.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
-import { failures, waits, warnings } from './trouble.ts';
+import { problemSections } from './trouble.ts';
 
 const FENCES_SHOWN = 5;
 
-/** Lines that stand together, most with a heading above them. */
+/** A block of lines, usually with a heading. */
 type Section = readonly string[];
 
-/** Fits on a screen, unless `all` is asked for: what is as it should be takes a line, and each cause is told once. */
+/** Without `--all`, the text fits on a screen: healthy parts take one line each, and each cause appears once. */
 export function statusText(status: StatusDocument, look: Look): string {
   return [
     header(status, look),
     look.all === true || isAway(status) ? failoverLines(status, look.width) : [],
-    failures(status, look),
-    waits(status, look),
-    warnings(status, look),
+    ...problemSections(status, look),
     ...(look.all === true ? wholeTables(status, look) : shortTables(status, look)),
   ]
     .filter((section) => section.length > 0)
@@ -42,26 +40,26 @@ function wholeTables(status: StatusDocument, look: Look): readonly Section[] {
     table('Fencing', fencingRows(status, palette), look),
     table('Lockspaces', lockspaceRows(status, palette), look),
     table(serviceTitle(status), serviceRows(status, palette), look),
-    table('Last fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), look),
+    table('Recent fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), look),
   ];
 }
 
-/** Tables of what needs a look; then all that is well, a line each. */
+/** Tables for the parts that need attention, followed by one line for each healthy part. */
 function shortTables(status: StatusDocument, look: Look): readonly Section[] {
   const { palette, width } = look;
   const nodes = calmNodes(status);
   const fencing = calmFencing(status);
   const lockspaces = calmLockspaces(status);
   const after = aftermath(status);
-  const calm: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
+  const healthy: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
     ['Nodes', nodes],
     ['Fencing', fencing],
     ['Lockspaces', lockspaces],
     ['Last failover', isAway(status) ? undefined : failoverLine(status)],
-    ['Since then', after?.text, after?.steps],
+    ['Recovery', after?.text, after?.steps],
     ['Last fence', lastFence(status)],
   ];
-  const lines = calm.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>
+  const lines = healthy.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>
     text === ''
       ? []
       : [
@@ -82,22 +80,22 @@ function shortTables(status: StatusDocument, look: Look): readonly Section[] {
 
 function services(status: StatusDocument, look: Look): Section {
   const { palette, width } = look;
-  const told = new Set([
+  const explained = new Set([
     ...failedServices(status).map(({ id }) => id),
     ...status.waits.flatMap(({ service }) => service ?? []),
     ...frozenInWarnings(status),
   ]);
-  const { perNode, rows, unlisted } = serviceSummary(status, told, palette);
+  const { perNode, rows, unlisted } = serviceSummary(status, explained, palette);
   if (perNode === '') return table(serviceTitle(status), rows, look);
   return [
     palette.heading(serviceTitle(status)),
-    ...columns([[{ text: `${perNode} (one by one: picket status --all)` }]], width, 2),
+    ...columns([[{ text: `${perNode} (full list: picket status --all)` }]], width, 2),
     ...columns(rows, width, 2),
     ...(unlisted === 0 ? [] : [`  and ${unlisted} more`]),
   ];
 }
 
-/** Services that a warning calls frozen, with the way out. */
+/** The frozen services for which a warning already shows the remedy. */
 function frozenInWarnings(status: StatusDocument): readonly string[] {
   const isWarned = conditionsOf(status).some((one) => hasCode(one, 'service.frozen'));
   return status.services.flatMap(({ id, frozen }) => (isWarned && frozen ? [id] : []));
@@ -107,24 +105,21 @@ function header(status: StatusDocument, { palette, width }: Look): readonly stri
   const { view, at } = status;
   const name = `Cluster ${palette.heading(status.cluster)}`;
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
-  const answered = `config version ${status.configVersion}${digest}, seen by ${status.node} at ${clockTime(at, at)}`;
+  const source = `config version ${status.configVersion}${digest}, reported by ${status.node} at ${clockTime(at, at)}`;
   if (view === null) {
     const state = status.state === 'joining' ? withoutView(status) : status.state;
-    return [`${name}: ${palette.careful(state)}`, answered];
+    return [`${name}: ${palette.careful(state)}`, source];
   }
   const quorum = view.quorate ? palette.good('quorate') : palette.bad('NOT QUORATE');
   const leaving = status.state === 'leaving' ? `, ${palette.careful(`${status.node} is leaving`)}` : '';
   const missing = redundancy(status);
-  const lines = [
-    `${name}: ${quorum}, coordinator ${view.coordinator}, view ${view.epoch}${leaving}`,
-    answered,
-  ];
-  const words = [status.maintenance && 'MAINTENANCE', status.locked && 'LOCKED'].filter(
-    (word) => word !== undefined,
+  const lines = [`${name}: ${quorum}, coordinator ${view.coordinator}, view ${view.epoch}${leaving}`, source];
+  const modes = [status.maintenance && 'MAINTENANCE', status.locked && 'LOCKED'].filter(
+    (mode) => mode !== undefined,
   );
-  if (words.length > 0) lines.push(palette.bad(words.join(', ')));
+  if (modes.length > 0) lines.push(palette.bad(modes.join(', ')));
   if (!view.quorate || !view.mayStart) {
-    const starts = view.mayStart ? '' : 'nothing new is started: ';
+    const starts = view.mayStart ? '' : 'service starts are blocked: ';
     lines.push(...wrap(oneLine(`${starts}${view.reason}`), width).map(palette.bad));
   }
   if (missing !== undefined)
@@ -142,7 +137,7 @@ function serviceTitle(status: StatusDocument): string {
   const known = status.services.find(({ lastKnown }) => lastKnown !== undefined)?.lastKnown;
   if (known !== undefined) {
     const when = clockTime(known.at, status.at);
-    return `Services, as last known at ${when} (nothing is started while this node waits)`;
+    return `Services, last known state at ${when} (none are started while this node waits)`;
   }
   const parts = serviceCounts(status).map(([state, count]) => `${count} ${state}`);
   return parts.length === 0 ? 'Services' : `Services: ${parts.join(', ')}`;

@@ -1,4 +1,4 @@
-/** `picket status --timing`: how heartbeats come, and what warntime and deadtime would fit. Pure. */
+/** `picket status --timing`: heartbeat latency, and the warntime and deadtime that suit it. */
 
 import type { Percentiles, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
@@ -6,21 +6,22 @@ import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Look } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
 
-/** A daemon takes its times from the file when it starts. */
+/** The daemon only reads these settings at startup. */
 const CHANGE = [
-  '  to change them: on every node, write them into <heartbeat> of /etc/picket/cluster.xml, with a higher config_version;',
-  '  on each, one after the other: picket restart-daemon;',
-  '  when picket status shows all nodes as members again: picket config push /etc/picket/cluster.xml',
+  '  To change them:',
+  '    1. On every node, edit <heartbeat> in /etc/picket/cluster.xml and increase config_version.',
+  '    2. On one node at a time, run: picket restart-daemon',
+  '    3. When picket status shows all nodes as members, run: picket config push /etc/picket/cluster.xml',
 ];
 
 export function timingText(status: StatusDocument, { palette, width }: Look): string {
   const { timing, node } = status;
-  if (timing === undefined) return 'this picketd does not measure its heartbeats: it is of an older version';
+  if (timing === undefined) return 'this version of picketd does not measure heartbeat timing';
   const { keepalive, warntime, deadtime, longestPause, failedSends, links, proposal } = timing;
   const head = ['From', 'Link', 'Heartbeats', 'Round trip', '', '', 'Late by', '', ''];
   const under = ['', '', '', 'p50', 'p99', 'max', 'p50', 'p99', 'max'];
-  const dim = (words: readonly string[]): readonly Cell[] =>
-    words.map((text) => ({ text, paint: palette.dim }));
+  const dim = (titles: readonly string[]): readonly Cell[] =>
+    titles.map((text) => ({ text, paint: palette.dim }));
   const rows = links.map(({ node: from, link, roundTrip, late }): readonly Cell[] => [
     { text: from },
     { text: link },
@@ -29,22 +30,22 @@ export function timingText(status: StatusDocument, { palette, width }: Look): st
     ...cells(late),
   ]);
   const lines = [
-    palette.heading(`Heartbeats as ${node} hears them`),
+    palette.heading(`Heartbeats received by ${node}`),
     ...columns([dim(head), dim(under), ...rows], width, 2),
     '',
-    `  this node stood still for at most ${ms(longestPause)}; ${failedSends} heartbeats could not be sent`,
-    `  in use:   keepalive ${ms(keepalive)}, warntime ${ms(warntime)}, deadtime ${ms(deadtime)}`,
+    `  longest stall of this node: ${ms(longestPause)}; ${failedSends} heartbeats could not be sent`,
+    `  current:     keepalive ${ms(keepalive)}, warntime ${ms(warntime)}, deadtime ${ms(deadtime)}`,
   ];
-  // Repeat this warning here: it is no matter of time, but whoever looks at the timings looks for it.
+  // An MTU problem is not about timing, but an operator who investigates heartbeats needs to see it.
   for (const one of conditionsOf(status))
     if (hasCode(one, 'link.mtu')) lines.push(`  ${palette.careful(one.text)}`);
-  if (proposal === null) return [...lines, '  proposed: not yet, too little has been measured'].join('\n');
+  if (proposal === null) return [...lines, '  recommended: not enough measurements yet'].join('\n');
   const fits = proposal.warntime <= warntime && proposal.deadtime <= deadtime;
   const verdict = fits
-    ? 'what is in use is safe'
-    : 'what is in use is too short for this network and these nodes';
+    ? 'the current settings are safe'
+    : 'the current settings are too short for this network and these nodes';
   const proposed = `warntime ${ms(proposal.warntime)}, deadtime ${ms(proposal.deadtime)} or more`;
-  lines.push(`  proposed: ${proposed}: ${(fits ? palette.good : palette.careful)(verdict)}`);
+  lines.push(`  recommended: ${proposed}; ${(fits ? palette.good : palette.careful)(verdict)}`);
   if (!fits) lines.push(...CHANGE);
   return lines.join('\n');
 }

@@ -1,68 +1,144 @@
-/** The top of `picket status`: what has failed, what is waited for, and warnings; each cause once. Pure. */
+/** The problems at the top of `picket status`, each as a one-line summary followed by labeled details. */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
+import { hasCode, type Outline, outline } from '#src/conditions/catalog.ts';
 import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
-import { commandLine, type Step } from '#src/conditions/step.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/lengths-of-time.ts';
-import { type Cell, columns, type Look } from '../columns.ts';
+import { columns, type Look } from '../columns.ts';
 import { clockTime, since } from '../times.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, stuckText } from './services.ts';
 
-type Rows = readonly (readonly Cell[])[];
-
-/** The most that one section tells in full, so that the screen holds what follows; `--all` tells all. */
-const TOLD = 5;
-/** Names that stand beside the first service with the same cause. */
-const NAMED = 4;
-
-/** Something about one service or more, in the words for the first of them. */
+/** The most problems that are shown without `--all`, so that the tables below still fit on the screen. */
+const MAX_PROBLEMS = 8;
+/** The most services that are named in addition to the first one with the same problem. */
+const MAX_NAMES = 4;
+/** Severities in display order, with their colors. */
+const COLORS = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'heading' } as const;
+type Severity = keyof typeof COLORS;
+/** A problem that affects one or more services, worded for the first of them. */
 export interface Told<T> {
   readonly first: T;
   readonly others: readonly string[];
 }
-
-/** Services that need a person, with the way out; with `all` the table of services has the same. */
-export function failures(status: StatusDocument, look: Look): readonly string[] {
-  if (look.all === true) return [];
-  const same = sameFailures(status);
-  const rows = same.slice(0, TOLD).flatMap(({ first, others }): Rows => {
-    const text = `${stuckText(first)} since ${since(first.since, status.at)}: ${first.why}`;
-    return [[{ text: '!' }, { text, steps: first.steps }], ...also(others, '', 'the same for ')];
-  });
-  return section('FAILED', look.palette.bad, [...columns(rows, look.width, 2), ...more(same.length, look)]);
+interface Problem {
+  readonly severity: Severity;
+  readonly title: string;
+  /** Lines without a text are omitted. */
+  readonly details: readonly (readonly [label: string, text: string | undefined])[];
+  readonly steps: readonly Step[] | undefined;
 }
-
-/** Services that need a person, each cause once. */
+/** One block of lines for each problem, the most severe first. */
+export function problemSections(status: StatusDocument, look: Look): readonly (readonly string[])[] {
+  const all = look.all === true;
+  const conditions = all
+    ? [...waitsOf(status), ...warningsOf(status)].map(single)
+    : [...sameWaits(status), ...newWarnings(status).map(single)];
+  const problems = [
+    // With `--all`, the table of services shows the failed ones.
+    ...(all ? [] : sameFailures(status)).map((group) => failureProblem(group, status)),
+    ...conditions.map((group) => conditionProblem(group, status)),
+  ];
+  const sorted = Object.keys(COLORS).flatMap((name) => problems.filter(({ severity }) => severity === name));
+  const shown = all ? sorted : sorted.slice(0, MAX_PROBLEMS);
+  const hidden = sorted.length - shown.length;
+  return [
+    ...shown.map((problem) => problemLines(problem, look)),
+    hidden === 0 ? [] : [`${hidden} more not shown; run: picket status --all`],
+  ];
+}
+function single(first: Condition): Told<Condition> {
+  return { first, others: [] };
+}
+function problemLines(
+  { severity, title, details, steps }: Problem,
+  { palette, width }: Look,
+): readonly string[] {
+  const rows = details.flatMap(([label, text = '']) =>
+    text === ''
+      ? []
+      : [
+          [
+            { text: label, paint: palette.dim },
+            { text, steps },
+          ],
+        ],
+  );
+  const heading = [
+    { text: severity, paint: palette[COLORS[severity]] },
+    { text: title, steps },
+  ];
+  return [...columns([heading], width, 0), ...columns(rows, width, 2)];
+}
+function failureProblem({ first, others }: Told<ServiceStatus>, { at }: StatusDocument): Problem {
+  // A released daemon sends no summary, and includes the remedy in `why`.
+  const { id, why, summary, steps = [] } = first;
+  const condition = steps[0]?.condition;
+  const stop = picket('test', 'stop', id);
+  const fix = `stop its remaining resources by running ${commandLine(stop)} on each affected node. Then, ${condition && conditionText(condition)}, run: ${steps.map(commandLine).join('; ')}`;
+  return {
+    severity: 'CRITICAL',
+    title: stuckText(first),
+    details: [
+      ['Also:', firstOf(others, MAX_NAMES)],
+      ['Cause:', summary ?? why],
+      ['Since:', since(first.since, at)],
+      ['Fix:', summary === undefined || condition === undefined ? '' : fix],
+    ],
+    steps: [stop, ...steps],
+  };
+}
+function conditionProblem({ first, others }: Told<Condition>, status: StatusDocument): Problem {
+  const { at } = status;
+  const until = first.until ?? at;
+  // A released daemon, and a warning that a peer published in the ledger, provide the complete text but not its parts.
+  const hasFacts = status.conditions !== undefined && first.reportedBy === undefined;
+  const { title, cause, impact }: Outline = hasFacts ? outline(first) : { title: first.text };
+  return {
+    severity: severityOf(first, status),
+    title,
+    details: [
+      ['Also:', firstOf(others, MAX_NAMES)],
+      ['Cause:', cause],
+      ['Since:', first.since === undefined ? '' : since(first.since, at)],
+      ['Impact:', impact],
+      [
+        'Next:',
+        until <= at ? '' : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
+      ],
+      ...waysOut(first).map(({ title: label, text }) => [label, text] as const),
+    ],
+    steps: first.steps,
+  };
+}
+/** As in `picket status --check`, a problem is critical only if a service is down or none can be started. */
+function severityOf(one: Condition, { view, nodes, services }: StatusDocument): Severity {
+  const state = services.find(({ id }) => id === one.service)?.state;
+  if (one.kind === 'warning') return 'WARNING';
+  if (one.severity === 'info' || state === 'migrating') return 'INFO';
+  const isLost = nodes.some(({ name, standing }) => name === one.node && standing === 'lost');
+  const isDown = state === 'stopped' || state === 'uninitialized' || hasCode(one, 'service.undecided');
+  return one.severity === 'error' && (view?.quorate !== true || isLost || isDown) ? 'CRITICAL' : 'WARNING';
+}
+/** The services that need an operator, grouped by cause. */
 export function sameFailures(status: StatusDocument): readonly Told<ServiceStatus>[] {
-  return together(
+  return groupByCause(
     failedServices(status).map((service) => ({ ...service, service: service.id })),
     ({ why, owner }) => `${owner}\n${why}`,
   );
 }
 
-export function waits(status: StatusDocument, look: Look): readonly string[] {
-  const { palette, width, all } = look;
-  const same = all === true ? waitsOf(status).map((first) => ({ first, others: [] })) : sameWaits(status);
-  const lines = same
-    .slice(0, all === true ? undefined : TOLD)
-    .flatMap(({ first, others }) => [
-      ...columns([[{ text: first.text, paint: palette.careful }]], width, 2),
-      ...columns([...also(others, 'also:'), ...waitRows(first, status.at)], width, 4),
-    ]);
-  return section('WAITING', palette.careful, [...lines, ...more(same.length, look)]);
-}
-
-/** Waits with the same cause and the same end are one. */
+/** Groups the waits that have the same cause and the same endings. */
 export function sameWaits(status: StatusDocument): readonly Told<Condition>[] {
-  return together(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
+  return groupByCause(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
 }
 
-/** Migrations last: they go on by themselves. */
+/** Migrations come last because they finish without intervention. */
 function inOrder(status: StatusDocument): readonly Condition[] {
   const listed = waitsOf(status);
   const moving = new Set(status.services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
@@ -70,56 +146,29 @@ function inOrder(status: StatusDocument): readonly Condition[] {
   return [...listed.filter((wait) => !isMoving(wait)), ...listed.filter(isMoving)];
 }
 
-/** The ways in which a wait ends, each with its label. */
+/** The ways in which a condition ends, each with its label. */
 export function waysOut({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
-  return ends.map(({ text, steps, manual }, index) => ({
-    title: index > 0 ? 'or:' : manual ? 'to end it:' : 'ends when:',
+  const firstFix = ends.findIndex(({ manual }) => manual === true);
+  return ends.map(({ text, steps }, index) => ({
+    title: index === firstFix ? 'Fix:' : index === 0 ? 'Until:' : 'Or:',
     text,
     steps,
   }));
 }
-
-/** A time at which something is only tried again must not be read as the end of the trouble. */
+/** A retry may fail again, so its time must not be presented as the end of the problem. */
 export function untilTitle({ retries }: Condition): string {
-  return retries === true ? 'next try' : 'until';
+  return retries === true ? 'retry at' : 'wait ends by';
 }
-
-function waitRows(wait: Condition, now: number): Rows {
-  const { since: from = now, until = null, steps } = wait;
-  const end =
-    until === null || until <= now
-      ? ''
-      : `   ${untilTitle(wait)}: ${clockTime(until, now)} (${duration(until - now)} left)`;
-  return [
-    [{ text: 'since:' }, { text: `${since(from, now)}${end}` }],
-    ...waysOut(wait).map(({ title, text }): readonly Cell[] => [{ text: title }, { text, steps }]),
-  ];
-}
-
-export function warnings(status: StatusDocument, look: Look): readonly string[] {
-  const told = look.all === true ? warningsOf(status) : newWarnings(status);
-  const rows = told
-    .slice(0, look.all === true ? undefined : TOLD)
-    .map(({ text, steps, since: from }): readonly Cell[] => {
-      const when = from === undefined ? '' : ` [since ${since(from, status.at)}]`;
-      return [{ text: '!' }, { text: `${text}${when}`, steps }];
-    });
-  return section('WARNINGS', look.palette.careful, [
-    ...columns(rows, look.width, 2),
-    ...more(told.length, look),
-  ]);
-}
-
 /**
- * Without those about a fence device that a wait names as the cause (its node is lost, and can't be fenced), and without
- * those whose way out stands above: in the line about redundancy, or in `said`.
+ * The warnings that add information. This omits a fence device that a wait already names as its cause, and warnings
+ * whose commands already appear in the redundancy line or in `suggested`.
  */
-export function newWarnings(status: StatusDocument, said: readonly Step[] = []): readonly Condition[] {
+export function newWarnings(status: StatusDocument, suggested: readonly Step[] = []): readonly Condition[] {
   const listed = waitsOf(status);
-  const above = new Set([...(redundancy(status)?.steps ?? []), ...said].map(commandLine));
+  const above = new Set([...(redundancy(status)?.steps ?? []), ...suggested].map(commandLine));
   return warningsOf(status).filter((warning) => {
     const { node, device, cause, steps } = warning;
-    if (listed.some((wait) => isSameLook(wait.steps, steps))) return false;
+    if (listed.some((wait) => haveSameSteps(wait.steps, steps))) return false;
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
     if (!hasCode(warning, 'fence.device-failed') || cause === undefined) return true;
     const namesDevice = (wait: Condition): boolean =>
@@ -128,39 +177,22 @@ export function newWarnings(status: StatusDocument, said: readonly Step[] = []):
   });
 }
 
-/** Whether both propose the very same on the same hosts, and nothing else: they are about one cause then. */
-function isSameLook(a: readonly Step[], b: readonly Step[]): boolean {
-  const typed = (steps: readonly Step[]): string =>
+/** Two conditions that suggest exactly the same commands on the same hosts have the same cause. */
+function haveSameSteps(a: readonly Step[], b: readonly Step[]): boolean {
+  const lines = (steps: readonly Step[]): string =>
     steps.map((step) => `${step.on} ${commandLine(step)}`).join('\n');
-  return a.length > 0 && a.every(({ on }) => on !== undefined) && typed(a) === typed(b);
+  return a.length > 0 && a.every(({ on }) => on !== undefined) && lines(a) === lines(b);
 }
 
-/** What says the same of several services becomes one. `words`: everything that has to be the same but for their ids. */
-function together<T extends { readonly service?: string | undefined }>(
+/** Groups the items whose `key` is the same apart from the service ID. */
+function groupByCause<T extends { readonly service?: string | undefined }>(
   all: readonly T[],
-  words: (one: T) => string,
+  key: (one: T) => string,
 ): readonly Told<T>[] {
   const same = Map.groupBy(all, (one) =>
-    one.service === undefined ? words(one) : words(one).replaceAll(one.service, '\0'),
+    one.service === undefined ? key(one) : key(one).replaceAll(one.service, '\0'),
   );
   return [...same.values()].flatMap(([first, ...others]) =>
     first === undefined ? [] : [{ first, others: others.map(({ service = '' }) => service) }],
   );
-}
-
-function also(others: readonly string[], title: string, words = ''): Rows {
-  if (others.length === 0) return [];
-  return [[{ text: title }, { text: `${words}${firstOf(others, NAMED)}` }]];
-}
-
-function more(count: number, { all }: Look): readonly string[] {
-  return all === true || count <= TOLD ? [] : [`  and ${count - TOLD} more: picket status --all`];
-}
-
-function section(
-  title: string,
-  paint: (text: string) => string,
-  lines: readonly string[],
-): readonly string[] {
-  return lines.length === 0 ? [] : [paint(title), ...lines];
 }

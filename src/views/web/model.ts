@@ -1,23 +1,23 @@
-/** What the server sends to the page: plain data in which all words are made. The page only arranges them. */
+/** The data that the server sends to the page. All text is already formatted, and the page only lays it out. */
 
-/** How something is: as it should be, worth a look, wrong; `dim` and `plain` judge nothing. */
+/** Healthy, needs attention, or failed. `dim` and `plain` are neutral. */
 export type Tone = 'good' | 'careful' | 'bad' | 'dim' | 'plain';
 
-/** A command that a text proposes. */
+/** A command that a text suggests. */
 export interface Command {
-  /** As typed. */
+  /** The command line. */
   readonly line: string;
-  /** The same, word by word. */
+  /** The program and its arguments. */
   readonly words: readonly string[];
-  /** Node on which to type it; absent where any will do. */
+  /** The node on which to run the command; absent if any node will do. */
   readonly on?: string;
-  /** What a person has to see to before: `when you have made sure that node2 is off`. */
+  /** What the operator must verify first: `when you have verified that node2 is powered off`. */
   readonly condition?: string;
-  /** The page can give it, with the question that belongs to it; any other is typed at a terminal. */
+  /** Whether the page can run the command, with any confirmation it needs. Other commands require a terminal. */
   readonly given: boolean;
 }
 
-/** A text, with the commands in it apart. */
+/** A text that is split into plain parts and commands. */
 export type Words = readonly (string | Command)[];
 
 export interface Cell {
@@ -31,31 +31,31 @@ export interface Table {
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** Something that is wrong, or waited for: the cause, and what helps. */
+/** A problem or a wait, with its cause and remedies. */
 export interface Trouble {
-  /** The same as long as it is the same trouble. */
+  /** Stable for as long as the problem lasts. */
   readonly key: string;
   readonly tone: Tone;
   readonly what: Words;
-  /** Other services of which the same is true. */
+  /** Other services with the same problem. */
   readonly also: string;
   /** `02:13:05 (12 s ago)`; empty when not known. */
   readonly since: string;
-  /** `until 02:13:35 (18 s left)`, or when the next try is; empty when nothing happens by itself. */
+  /** The deadline or the next retry, with the remaining time; empty if nothing happens automatically. */
   readonly until: string;
   readonly ways: readonly { readonly title: string; readonly text: Words }[];
 }
 
 export interface NodeView {
   readonly name: string;
-  /** The page comes from this node. */
+  /** Whether this node serves the page. */
   readonly local: boolean;
   readonly tone: Tone;
   readonly state: string;
   readonly since: string;
   readonly why: string;
   readonly links: readonly { readonly name: string; readonly up: boolean; readonly text: string }[];
-  /** Whether it could be fenced now. */
+  /** Whether the node can be fenced now. */
   readonly fencing: Cell;
 }
 
@@ -63,36 +63,36 @@ export interface ServiceView {
   readonly id: string;
   readonly tone: Tone;
   readonly state: string;
-  /** Node under which it stands: the owner, or the last one known; empty where it is on none. */
+  /** The node under which the service is listed: its owner or last known owner; empty if it has none. */
   readonly node: string;
   /** `node1 > node2` while it migrates. */
   readonly owner: string;
   readonly since: string;
   readonly why: string;
-  /** Of a migration, 0 to 100; null while unknown, absent without one. */
+  /** Migration progress, 0 to 100; null while unknown, and absent if the service is not migrating. */
   readonly percent?: number | null;
 }
 
-/** A part of a failover, in the order in which they follow each other. */
+/** A phase of a failover. The names are in chronological order. */
 export interface Span {
   readonly name: 'notice' | 'delay' | 'fence' | 'start';
   readonly ms: number;
-  /** `5.0 s to notice` */
+  /** `5.0 s detection` */
   readonly text: string;
 }
 
 export interface FailoverView {
   readonly id: string;
-  /** `2026-11-20`; empty for one of the last 24 hours. */
+  /** `2026-11-20`; empty for a failover in the last 24 hours. */
   readonly day: string;
-  /** `node2 fell silent at 02:13:05. 5.0 s to notice, ... web -> node1`. */
+  /** `node2 stopped responding at 02:13:05. 5.0 s detection, ... web -> node1`. */
   readonly text: string;
   readonly spans: readonly Span[];
-  /** Parts that are not over, or not known on this node. */
+  /** Whether some phases are unfinished or unknown on this node. */
   readonly open: boolean;
 }
 
-/** A part of a disk that is not well, or a disk that is being brought in step. */
+/** A disk that is degraded or resyncing. */
 export interface DiskView {
   readonly service: string;
   readonly resource: string;
@@ -102,40 +102,40 @@ export interface DiskView {
 
 export interface EventView {
   readonly sequence: number;
-  /** Time of day; in the story of a failover, since its first event. */
+  /** The time of day or, in a failover timeline, the time since the first event. */
   readonly time: string;
   readonly name: string;
   readonly message: string;
 }
 
-/** A command that was given here, while it is carried out and for a while after. */
+/** A command that was issued from the page. It is shown while it runs and for a while afterward. */
 export interface OrderView {
   readonly id: number;
   readonly line: string;
   readonly who: string;
   readonly state: 'running' | 'done' | 'failed';
-  /** What it came to, or the last thing that happened. */
+  /** The result, or the latest progress. */
   readonly text: Words;
 }
 
 export interface PageView {
   readonly cluster: string;
-  /** Node whose picketd answers. */
+  /** The node whose picketd provided the status. */
   readonly node: string;
-  /** When it answered, by its clock. */
+  /** The time of the status, by that node's clock. */
   readonly clock: string;
   readonly tone: Tone;
-  /** `OK`, `WARNING`, `CRITICAL`, as `picket status --check` has them. */
+  /** `OK`, `WARNING` or `CRITICAL`, as in `picket status --check`. */
   readonly verdict: string;
   readonly reasons: readonly string[];
-  /** Quorum, coordinator, version of cluster.xml. */
+  /** The quorum state, the coordinator and the cluster.xml version. */
   readonly about: string;
   readonly troubles: readonly Trouble[];
   readonly nodes: readonly NodeView[];
   readonly services: readonly ServiceView[];
-  /** The node of the last failover has not come back. */
+  /** Whether the node of the last failover is still offline. */
   readonly away: boolean;
-  /** The last one first. */
+  /** Newest first. */
   readonly failovers: readonly FailoverView[];
   readonly fences: Table;
   readonly fencing: Table;
@@ -145,41 +145,41 @@ export interface PageView {
   readonly maintenance: boolean;
 }
 
-/** What the page gets each time that something has changed. */
+/** The update that the page receives after each change. */
 export interface Live {
-  /** Why picketd does not answer; null while it does. */
+  /** Why picketd does not respond; null while it responds. */
   readonly problem: Words | null;
-  /** The last answer, also while there is no new one; null before the first. */
+  /** The latest status, which is kept while picketd does not respond; null before the first response. */
   readonly view: PageView | null;
   readonly orders: readonly OrderView[];
-  /** The last events, the newest first. */
+  /** Recent events, newest first. */
   readonly events: readonly EventView[];
 }
 
-/** Something that can be done, as a button: its line is what an administrator would type. */
+/** An action that is shown as a button, with the equivalent command line. */
 export interface ChoiceView {
   readonly label: string;
   readonly line: string;
   readonly words: readonly string[];
 }
 
-/** One service or node: why it is as it is, and what can be done. */
+/** The details of a service or node: the reason for its state, and the available actions. */
 export interface AboutView {
   readonly name: string;
-  /** `runs on node1 since 02:13:05 (12 s ago)`. */
+  /** `is running on node1 since 02:13:05 (12 s ago)`. */
   readonly is: string;
   readonly because: string;
   readonly next: readonly Words[];
   readonly known: readonly { readonly time: string; readonly text: string }[];
-  /** Rules of cluster.xml about where it may run. */
+  /** The placement rules from cluster.xml. */
   readonly rules: readonly string[];
   readonly places: readonly { readonly node: string; readonly eligible: boolean; readonly why: string }[];
   readonly choices: readonly ChoiceView[];
 }
 
-/** What `picket doctor` finds. */
+/** The findings of `picket doctor`. */
 export interface ExamView {
-  /** When it was looked, by the server's clock. */
+  /** When the checks ran, by the server's clock. */
   readonly clock: string;
   readonly findings: readonly {
     readonly tone: Tone;
@@ -188,17 +188,17 @@ export interface ExamView {
     readonly commands: Words;
   }[];
   readonly well: readonly { readonly area: string; readonly text: string }[];
-  /** DRBD's resources as each node sees them. */
+  /** The DRBD resources as each node reports them. */
   readonly drbd: Table;
 }
 
-/** What `picket simulate --all` finds: each failure by itself, and what would come of it. */
+/** The results of `picket simulate --all`: each single failure and its outcome. */
 export interface WhatIfView {
   readonly title: string;
   readonly table: Table;
 }
 
-/** Who looks: the answer to a browser that has a link. */
+/** The session of a browser that has a valid link. */
 export interface SessionView {
   readonly right: 'look' | 'command';
   readonly who: string;

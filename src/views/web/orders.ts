@@ -1,6 +1,6 @@
 /**
- * Reads a command line of `picket` that the page may give. The page sends what an administrator would type, so that both
- * mean the same; whatever changes files, or runs on one host only, is for a terminal. Pure.
+ * Parses the `picket` command lines that the page may run. The page sends the same line that an administrator would type,
+ * so both have the same meaning. Commands that change files or act on a single host require a terminal.
  */
 
 import type {
@@ -23,19 +23,19 @@ export type Order =
   | { readonly kind: 'confirm-down'; readonly command: Omit<ConfirmDownCommand, 'who'> }
   | { readonly kind: 'use-data'; readonly resource: string; readonly node: string };
 
-/** Undefined for a line that is none of the page's. */
+/** Returns undefined for a command that the page may not run. */
 export function readOrder([program, name, ...rest]: readonly string[]): Order | undefined {
   if (program !== 'picket' || name === undefined) return undefined;
-  const options = new Set(rest.filter((word) => word.startsWith('-')));
-  const words = rest.filter((word) => !word.startsWith('-'));
-  const order = read(name, words, options);
-  // An option that nobody has asked for would be dropped in silence.
+  const options = new Set(rest.filter((arg) => arg.startsWith('-')));
+  const args = rest.filter((arg) => !arg.startsWith('-'));
+  const order = read(name, args, options);
+  // An unrecognized option would otherwise be ignored silently.
   return options.size === 0 ? order : undefined;
 }
 
-/** Takes from `options` what it understands. */
-function read(name: string, words: readonly string[], options: Set<string>): Order | undefined {
-  const [first, second, third, ...more] = words;
+/** Removes the options that it recognizes from `options`. */
+function read(name: string, args: readonly string[], options: Set<string>): Order | undefined {
+  const [first, second, third, ...more] = args;
   if (name === 'drbd' && first === 'use-data' && second !== undefined && third !== undefined)
     return more.length > 0 ? undefined : { kind: 'use-data', resource: second, node: third };
   if (third !== undefined) return undefined;
@@ -45,20 +45,20 @@ function read(name: string, words: readonly string[], options: Set<string>): Ord
     if (first === undefined || (second !== undefined && !takesNode)) return undefined;
     if (verb === 'migrate' && second === undefined) return undefined;
     const id = first.includes(':') ? first : `service:${first}`;
-    const word = verb === 'disable' && options.delete('--although-unclear') ? { althoughUnclear: true } : {};
+    const arg = verb === 'disable' && options.delete('--although-unclear') ? { althoughUnclear: true } : {};
     return {
       kind: 'service',
-      command: { verb, service: id, ...(second !== undefined && { node: second }), ...word },
+      command: { verb, service: id, ...(second !== undefined && { node: second }), ...arg },
     };
   }
   if (second !== undefined) return undefined;
   return first === undefined ? forCluster(name) : (forCluster(name, first) ?? forNode(name, first, options));
 }
 
-function forCluster(name: string, word?: string): Order | undefined {
-  if (name === 'maintenance' && (word === 'on' || word === 'off'))
-    return { kind: 'restrict', command: { verb: `maintenance-${word}` } };
-  if ((name === 'lock' || name === 'unlock') && word === undefined)
+function forCluster(name: string, arg?: string): Order | undefined {
+  if (name === 'maintenance' && (arg === 'on' || arg === 'off'))
+    return { kind: 'restrict', command: { verb: `maintenance-${arg}` } };
+  if ((name === 'lock' || name === 'unlock') && arg === undefined)
     return { kind: 'restrict', command: { verb: name } };
   return undefined;
 }
@@ -79,8 +79,8 @@ function forNode(name: string, node: string, options: Set<string>): Order | unde
       return { kind: 'fence', node, action: isOff ? 'off' : 'reboot' };
     }
     case 'confirm-down': {
-      const word = options.delete('--although-power-is-on') ? { althoughPowerIsOn: true } : {};
-      return { kind: 'confirm-down', command: { node, ...word } };
+      const arg = options.delete('--although-power-is-on') ? { althoughPowerIsOn: true } : {};
+      return { kind: 'confirm-down', command: { node, ...arg } };
     }
     default:
       return undefined;

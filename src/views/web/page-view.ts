@@ -1,4 +1,4 @@
-/** The page's view of a status document, in the words of `picket status`. Pure. */
+/** Converts a status document to the page's view, with the same wording as `picket status`. */
 
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -20,7 +20,7 @@ import { troublesOf } from './troubles.ts';
 
 const SHOWN = 10;
 
-/** `events`: those of failovers that this node has kept. */
+/** `events` are the failover events that this node has retained. */
 export function pageView(status: StatusDocument, events: readonly ClusterEvent[]): PageView {
   const { state } = check(status);
   const troubles = troublesOf(status);
@@ -49,7 +49,7 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
     locked: status.locked !== undefined,
     maintenance: status.maintenance !== undefined,
   };
-  // Names and words of agents are one line each, whatever they hold.
+  // Names and agent output may contain any characters, but must fit on one line.
   return mapTexts(view, oneLine);
 }
 
@@ -59,7 +59,7 @@ function reasonsOf(status: StatusDocument, troubles: readonly Trouble[]): readon
   if (reasons.length > 0) return reasons;
   const open = troubles.filter(({ tone }) => tone !== 'plain').length;
   return [
-    `${open} ${open === 1 ? 'thing needs' : 'things need'} a look`,
+    `${open} ${open === 1 ? 'problem needs' : 'problems need'} attention`,
     `services: ${serviceCounts(status)
       .map(([state, count]) => `${count} ${state}`)
       .join(', ')}`,
@@ -85,10 +85,10 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
       local: node.local,
       tone: state?.tone ?? 'plain',
       state: state?.text ?? '',
-      // Without a view the time is that of a standing that may be long over.
+      // Without a view, the time belongs to a standing that may be outdated.
       since: status.view === null ? '' : (since?.text ?? ''),
       why: why?.text ?? '',
-      // Those of a node that has said goodbye count as up for a deadtime more.
+      // The links of a node that left cleanly are still reported as up for one more deadtime.
       links: node.standing === 'left' ? [] : linksOf(node),
       fencing:
         node.fencing !== undefined && matters.has(node.name)
@@ -100,7 +100,8 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
 
 function linksOf({ links, local }: NodeStatus): NodeView['links'] {
   return links.map(({ name, address, up, silentFor, reason }) => {
-    const silent = silentFor === null ? 'nothing ever heard' : `silent for ${duration(silentFor)}`;
+    const silent =
+      silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;
     const state = up
       ? local
         ? ''
@@ -110,10 +111,10 @@ function linksOf({ links, local }: NodeStatus): NodeView['links'] {
   });
 }
 
-/** The gravest first, as the table of `picket status` has them; then as in cluster.xml. */
+/** Sorted like the table in `picket status`: the most urgent first, then in the order of cluster.xml. */
 function servicesOf(status: StatusDocument): readonly ServiceView[] {
-  // Why these are as they are stands above.
-  const told = new Set([
+  // The list of problems already explains these services.
+  const explained = new Set([
     ...failedServices(status).map(({ id }) => id),
     ...status.waits.flatMap(({ service }) => service ?? []),
   ]);
@@ -124,7 +125,7 @@ function servicesOf(status: StatusDocument): readonly ServiceView[] {
     const { id: name, migration, lastKnown } = service;
     const isLost = status.nodes.some((node) => node.name === service.owner && node.standing === 'lost');
     const hasFlags = service.frozen || service.partial !== undefined;
-    const isTold = told.has(name) || (isLost && !hasFlags) || lastKnown !== undefined;
+    const isExplained = explained.has(name) || (isLost && !hasFlags) || lastKnown !== undefined;
     return [
       {
         id: name,
@@ -133,27 +134,25 @@ function servicesOf(status: StatusDocument): readonly ServiceView[] {
         state: lastKnown === undefined ? state.text : `last known: ${lastKnown.state}`,
         node: nodeOf(service),
         since: since?.text ?? '',
-        why: isTold && migration === undefined ? '' : (why?.text ?? ''),
+        why: isExplained && migration === undefined ? '' : (why?.text ?? ''),
         ...(migration !== undefined && { percent: migration.percent }),
       },
     ];
   });
 }
 
-/** What is on its way back stays where it was, or the page would jump. */
+/** A recovering service stays under its last node, so that the layout does not jump. */
 function nodeOf({ owner, lastKnown, lastOwner, state }: ServiceStatus): string {
   const place = owner ?? lastKnown?.owner ?? (state.startsWith('recover') ? lastOwner : null);
   return place ?? '';
 }
 
-// * The last failovers, each with what it took: notice, delay, fence, start. The daemon tells that of the last one; those
-// before are told by the same rules from the events and fences that it keeps.
-
-/** Without a view, a fence that has not ended is one that nobody goes on with: this node may have lost that race. */
+/** Without a view, an unfinished fence has been abandoned, for example because this node lost the fence race. */
 function standingFences({ fences, view }: StatusDocument): readonly FenceStatus[] {
   return view === null ? fences.filter(({ ended }) => ended !== null) : fences;
 }
 
+/** The daemon reports the phases of the last failover. Earlier ones are derived from its events and fences in the same way. */
 function failoversOf(status: StatusDocument, events: readonly ClusterEvent[]): readonly FailoverView[] {
   const last = status.lastFailover;
   const earlier = standingFences(status)
@@ -179,7 +178,7 @@ function earlierOf(
     state,
     ended,
     attempts,
-    // The status has no length of the whole shot; the agents took most of it.
+    // The status lacks the total duration of the fence attempt, but the agents account for most of it.
     ...(typeof agentMs === 'number' && { offMs: agentMs }),
   };
   const key = fenceKey(fence.id);
@@ -188,11 +187,11 @@ function earlierOf(
 }
 
 function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): FailoverView {
-  // A node that was away meanwhile never learns how long the starts took.
+  // A node that was offline during the failover has no record of how long the starts took.
   const isFenced = fences.some(({ id, state }) => id === failover.id && state === 'fenced');
   return {
     id: failover.id,
-    // The text has the time of day alone.
+    // The text contains only the time of day.
     day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
     text: failoverLine({ lastFailover: failover, at: failover.at }) ?? '',
     spans: partsOf(failover),

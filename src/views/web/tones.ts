@@ -1,10 +1,10 @@
-/** Tables of `picket status` for the page: what the terminal paints in a colour gets a tone. Pure. */
+/** Converts the tables of `picket status` for the page, mapping each terminal color to a tone. */
 
 import { oneLine } from '#src/config/harmless.ts';
 import type { Paint, Palette, Cell as Printed } from '#src/views/columns.ts';
 import type { Cell, Table, Tone } from './model.ts';
 
-/** A function of its own for each colour, by which it is known again. */
+/** Each color gets a distinct function, so that toneOf can identify it. */
 const brush = (): Paint => (text) => text;
 
 export const TONES: Palette = {
@@ -19,7 +19,7 @@ export function cellOf({ text, paint }: Printed): Cell {
   return { text: oneLine(text), tone: toneOf(paint) };
 }
 
-/** The first row has the titles. */
+/** The first row holds the column titles. */
 export function tableOf([head = [], ...rows]: readonly (readonly Printed[])[]): Table {
   return { head: head.map(({ text }) => text), rows: rows.map((row) => row.map(cellOf)) };
 }

@@ -1,6 +1,6 @@
 /**
- * What is wrong or waited for, in the words of `picket status`: the cause first. A lost node comes before the services that
- * wait for its fence, and what goes on by itself comes last. Pure.
+ * The problems and waits on the page, with the same wording as `picket status`. Causes come first, so a lost node precedes
+ * the services that wait for its fence. Waits that end automatically come last.
  */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -25,51 +25,53 @@ import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { wordsOf } from './words.ts';
 
-/** Names that stand beside the first service with the same cause. */
+/** The most services that are named in addition to the first one with the same problem. */
 const NAMED = 6;
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
-  const waits = sameWaits(status).map((told) => ({ told, tone: toneOf(told.first, status) }));
+  const waits = sameWaits(status).map((group) => ({ told: group, tone: toneOf(group.first, status) }));
   const by = (...tones: readonly Tone[]): readonly Trouble[] =>
-    waits.filter(({ tone }) => tones.includes(tone)).map(({ told, tone }) => waiting(told, tone, status));
+    waits
+      .filter(({ tone }) => tones.includes(tone))
+      .map(({ told: group, tone }) => waiting(group, tone, status));
   return [
-    ...standstill(status),
+    ...startsBlocked(status),
     ...by('bad'),
-    ...sameFailures(status).map((told) => failed(told, status)),
+    ...sameFailures(status).map((group) => failed(group, status)),
     ...by('careful'),
-    ...alone(redundancy(status)),
+    ...noRedundancy(redundancy(status)),
     ...warnings(status),
     ...by('plain'),
-    ...over(status),
+    ...recentFailover(status),
   ];
 }
 
-/** A failover that has ended well is still what somebody was woken for. */
-function over(status: StatusDocument): readonly Trouble[] {
+/** A completed failover is still listed, because an operator may have been paged for it. */
+function recentFailover(status: StatusDocument): readonly Trouble[] {
   const after = aftermath(status);
   if (after === undefined) return [];
   const ways = [{ title: '', text: wordsOf(after.text, after.steps) }];
   return [{ ...plain('aftermath', 'plain'), what: [failoverLine(status) ?? ''], ways }];
 }
 
-/** Why nothing may be started, where that is so, and no wait tells it: of a lost node, a lock, maintenance. */
-function standstill({ view, nodes, locked, maintenance }: StatusDocument): readonly Trouble[] {
+/** Why no services can start, unless the wait for a lost node, a lock or maintenance already explains it. */
+function startsBlocked({ view, nodes, locked, maintenance }: StatusDocument): readonly Trouble[] {
   if (view === null || (view.quorate && view.mayStart)) return [];
   const isWaitedFor =
     (locked ?? maintenance) !== undefined || nodes.some(({ standing }) => standing === 'lost');
   if (view.quorate && isWaitedFor) return [];
-  const what = `${view.mayStart ? '' : 'nothing new is started: '}${view.reason}`;
+  const what = `${view.mayStart ? '' : 'service starts are blocked: '}${view.reason}`;
   return [{ ...plain('standstill', 'bad'), what: [what] }];
 }
 
-/** Only with what helps: else it is one of the reasons above. */
-function alone(missing: Advice | undefined): readonly Trouble[] {
+/** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
+function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
   if (missing === undefined || missing.steps.length === 0) return [];
   return [{ ...plain('redundancy', 'careful'), what: wordsOf(missing.text, missing.steps) }];
 }
 
 function failed({ first, others }: Told<ServiceStatus>, { at }: StatusDocument): Trouble {
-  // No step, as a person has to see what it prints; but it is to be copied like one.
+  // This command is not a step, because an operator must read its output, but it should be just as easy to copy.
   const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
   const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
   return {
@@ -91,12 +93,12 @@ function waiting({ first, others }: Told<Condition>, tone: Tone, { at }: StatusD
     until:
       until === null || until <= at
         ? ''
-        : `${untilTitle(first)} ${clockTime(until, at)} (${duration(until - at)} left)`,
+        : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
     ways: waysOut(first).map(({ title, text, steps }) => ({ title, text: wordsOf(text, steps) })),
   };
 }
 
-/** What waits for a lost node, or for any view of the cluster, is an outage; a migration goes on by itself. */
+/** Waiting for a lost node or for a view is an outage, whereas a migration finishes without intervention. */
 function toneOf({ node, service }: Condition, { view, nodes, services }: StatusDocument): Tone {
   if (view === null) return 'bad';
   if (nodes.some(({ name, standing }) => standing === 'lost' && name === node)) return 'bad';

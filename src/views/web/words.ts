@@ -1,10 +1,10 @@
-/** Texts with commands in them, cut so that the page can show each command as something to click. Pure. */
+/** Splits a text at its commands, so that the page can make each command clickable. */
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Command, Words } from './model.ts';
 import { readOrder } from './orders.ts';
 
-/** Commands that the text does not name follow it. */
+/** Commands that do not occur in the text are appended. */
 export function wordsOf(text: string, steps: readonly Step[] = []): Words {
   let parts: Words = [oneLine(text)];
   const unnamed: Command[] = [];
@@ -29,7 +29,7 @@ export function commandOf(step: Step): Command {
   };
 }
 
-/** Puts the command wherever the text has it. `picket enable web` also stands at the beginning of `picket enable web2`. */
+/** Splits at each complete occurrence of the command: `picket enable web` must not match `picket enable web2`. */
 function cutAt(text: string, command: Command): Words {
   const { line } = command;
   const parts: (string | Command)[] = [];

@@ -1,4 +1,4 @@
-/** `picket status`: asks once, or every second, and shows the answer. */
+/** `picket status`: queries the daemon once, or every second, and prints the result. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -20,35 +20,34 @@ export interface StatusOptions {
   readonly check?: boolean;
 }
 
-/** With `watch` it returns only when the process ends; a daemon that is away meanwhile is shown, not fatal. */
+/** With `watch`, this never returns, and an unreachable daemon is reported on the screen instead of being fatal. */
 export async function statusCommand(client: ControlClient, options: StatusOptions): Promise<number> {
   const { json = false, watch = false, timing = false } = options;
   const clock = createClock();
   if (options.check === true) {
-    if (watch || timing)
-      throw new CliError('--check prints one line: give it without --watch and --timing', 2);
+    if (watch || timing) throw new CliError('--check cannot be combined with --watch or --timing', 2);
     return await checkCommand(client, json, clock);
   }
   const text = (status: StatusDocument): string => {
     const look = { width: width(), palette: palette(), all: options.all === true };
     return timing ? timingText(status, look) : statusText(status, look);
   };
-  const ask = async (): Promise<StatusDocument> => {
+  const query = async (): Promise<StatusDocument> => {
     const status = await client.status();
     return json || timing ? status : await withCoordinatorsWaits(status, client, clock);
   };
   if (!watch) {
-    const status = await ask();
+    const status = await query();
     print(json ? JSON.stringify(status, null, 2) : text(status));
     return 0;
   }
   return await watchText(
     () =>
-      ask().then(
+      query().then(
         (status): Render => (json ? () => JSON.stringify(status) : () => text(status)),
         (error: unknown): Render => {
-          const words = explain(error);
-          return () => (json ? JSON.stringify({ ok: false, error: words }) : words);
+          const message = explain(error);
+          return () => (json ? JSON.stringify({ ok: false, error: message }) : message);
         },
       ),
     clock,

@@ -1,6 +1,6 @@
 /**
- * Why services wait is known to the coordinator alone. Where another node is asked for its status, the coordinator's
- * words are added, so that every node tells the same.
+ * Only the coordinator has the reasons why services are waiting. This module adds them to the status of another node, so
+ * that every node reports the same.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -10,24 +10,24 @@ import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 
-/** States in which a service may wait for a node, or for others to stop. */
+/** The states in which a service may be waiting for a node, or for other services to stop. */
 const WAITING = ['stopped', 'recovering', 'starting', 'stopping'];
-/** More services are not asked about: one screen could not tell it. */
-const ASKED = 50;
-/** A coordinator that hangs must not keep anybody from reading the rest. */
-const PATIENCE: Millis = 1_500;
+/** More services than this would not fit on a screen. */
+const MAX_QUERIES = 50;
+/** A hung coordinator must not hold up the rest of the status. */
+const TIMEOUT_MS: Millis = 1_500;
 
 export async function withCoordinatorsWaits(
   status: StatusDocument,
   client: Pick<ControlClient, 'explain'>,
   clock: Clock,
 ): Promise<StatusDocument> {
-  const open = silentServices(status);
-  if (open.length === 0) return status;
-  const answers = Promise.all(open.map(({ id }) => client.explain(id).catch(() => [])));
-  const explanations = await Promise.race([answers, pause(clock, PATIENCE).then(() => [])]);
+  const unexplained = unexplainedServices(status);
+  if (unexplained.length === 0) return status;
+  const answers = Promise.all(unexplained.map(({ id }) => client.explain(id).catch(() => [])));
+  const explanations = await Promise.race([answers, pause(clock, TIMEOUT_MS).then(() => [])]);
   const waits = explanations.flat().flatMap((one) => {
-    const service = open.find(({ id }) => id === one.service);
+    const service = unexplained.find(({ id }) => id === one.service);
     return service === undefined ? [] : waitOf(service, one);
   });
   if (waits.length === 0) return status;
@@ -35,10 +35,12 @@ export async function withCoordinatorsWaits(
   return { ...status, conditions, waits: textFields(conditions).waits };
 }
 
-function silentServices({ view, node, services, waits }: StatusDocument): readonly ServiceStatus[] {
+function unexplainedServices({ view, node, services, waits }: StatusDocument): readonly ServiceStatus[] {
   if (view === null || view.coordinator === node || !view.mayStart) return [];
-  const told = new Set(waits.map(({ service }) => service));
-  return services.filter(({ id, state }) => WAITING.includes(state) && !told.has(id)).slice(0, ASKED);
+  const explained = new Set(waits.map(({ service }) => service));
+  return services
+    .filter(({ id, state }) => WAITING.includes(state) && !explained.has(id))
+    .slice(0, MAX_QUERIES);
 }
 
 function waitOf(
@@ -48,6 +50,6 @@ function waitOf(
   if (waits === null) return [];
   const isFailed = state === 'recovering' && owner !== null;
   const isPlaced = isFailed || state === 'starting' || state === 'stopping';
-  const cause = isFailed ? `${waits}; it has to: ${why}` : waits;
+  const cause = isFailed ? `${waits}; reason for the recovery: ${why}` : waits;
   return [condition('service.explained', { service: id, cause, isPlaced, since })];
 }

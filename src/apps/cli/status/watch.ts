@@ -1,4 +1,4 @@
-/** `picket status --watch`: a text that is drawn again and again; on a terminal, one that can be scrolled. */
+/** `picket status --watch`: redraws the status periodically. On a terminal, the text can be scrolled. */
 import { emitKeypressEvents } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { harmless } from '#src/config/harmless.ts';
@@ -6,23 +6,23 @@ import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { print } from '../terminal.ts';
 
 const REDRAW_MS: Millis = 1_000;
-/** Signals that end the command: before that the terminal gets back what it had. */
-const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Another screen beside the one with the user's lines, no cursor, and no line that runs over into the next. */
+/** The terminal is restored before these signals terminate the command. */
+const EXIT_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l';
 const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l';
 
-/** What is drawn: made anew when the size of the terminal changes. */
+/** Called again when the terminal is resized. */
 export type Render = () => string;
 
-/** Returns only when the process ends. `look` never rejects. With `lines` each answer is a line, on a terminal, too. */
-export async function watchText(look: () => Promise<Render>, clock: Clock, lines: boolean): Promise<never> {
+/** Never returns. `query` must not reject. With `lines`, each result is printed as a line, even on a terminal. */
+export async function watchText(query: () => Promise<Render>, clock: Clock, lines: boolean): Promise<never> {
   const show =
     process.stdout.isTTY && !lines
       ? openScreen()
       : (render: Render): void => print(lines ? render() : `${render()}\n`);
   for (;;) {
-    show(await look());
+    show(await query());
     await pause(clock, REDRAW_MS);
   }
 }
@@ -34,8 +34,8 @@ function openScreen(): (render: Render) => void {
   const draw = (): void => {
     const frame = frameOf(current().split('\n'), top, stdout.rows);
     top = frame.top;
-    // Home, each line over the old one, then clear the rest: no flicker.
-    const lines = frame.lines.map((line) => whole(harmless(line), stdout.columns)).join('\r\n');
+    // Overwriting each line and clearing only the remainder avoids flicker.
+    const lines = frame.lines.map((line) => withClear(harmless(line), stdout.columns)).join('\r\n');
     stdout.write(`\x1b[H${lines}${frame.lines.length < stdout.rows ? '\r\n\x1b[J' : ''}`);
   };
   const enter = (): void => {
@@ -46,14 +46,14 @@ function openScreen(): (render: Render) => void {
     stdout.write(LEAVE);
     if (stdin.isTTY) stdin.setRawMode(false);
   };
-  const end = (signal: NodeJS.Signals): void => {
+  const terminate = (signal: NodeJS.Signals): void => {
     process.off('exit', leave);
     leave();
-    // Whoever started this command learns that a signal has ended it.
+    // Re-raise the signal so that the parent process sees how the command terminated.
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   };
-  for (const signal of ENDING) process.on(signal, end);
+  for (const signal of EXIT_SIGNALS) process.on(signal, terminate);
   process.on('exit', leave);
   process.on('SIGCONT', () => {
     enter();
@@ -63,7 +63,7 @@ function openScreen(): (render: Render) => void {
   if (stdin.isTTY) {
     emitKeypressEvents(stdin);
     stdin.on('keypress', (_text: string | undefined, { name = '', ctrl = false }: Key) => {
-      if (ctrl && name === 'c') return end('SIGINT');
+      if (ctrl && name === 'c') return terminate('SIGINT');
       if (ctrl && name === 'z') {
         leave();
         process.kill(process.pid, 'SIGTSTP');
@@ -81,8 +81,8 @@ function openScreen(): (render: Render) => void {
   };
 }
 
-/** The line and blanks behind it; where it is full, clearing would take its last character. */
-function whole(line: string, columns: number): string {
+/** Clears to the end of the line, unless the line is full: clearing would then erase its last character. */
+function withClear(line: string, columns: number): string {
   return stripVTControlCharacters(line).length < columns ? `${line}\x1b[K` : line;
 }
 
@@ -91,7 +91,7 @@ interface Key {
   readonly ctrl?: boolean;
 }
 
-/** Lines by which a key moves the text; frameOf keeps it on the screen. */
+/** The number of lines that a key scrolls. frameOf clamps the result. */
 export function step(key: string, rows: number): number {
   const page = Math.max(1, rows - 2);
   const steps: Readonly<Record<string, number>> = {
@@ -110,7 +110,7 @@ export function step(key: string, rows: number): number {
   return steps[key] ?? 0;
 }
 
-/** The part of the text that the screen holds from line `top` on; what is longer gets a last row that says so. */
+/** The lines that fit on the screen, starting at `top`. If the text is longer, the last row shows the position. */
 export function frameOf(
   lines: readonly string[],
   top: number,
@@ -120,6 +120,6 @@ export function frameOf(
   const room = Math.max(1, rows - 1);
   const first = Math.min(Math.max(0, top), lines.length - room);
   const shown = lines.slice(first, first + room);
-  const where = `lines ${first + 1} to ${first + shown.length} of ${lines.length}; arrows and page keys scroll, q quits`;
+  const where = `lines ${first + 1} to ${first + shown.length} of ${lines.length}; scroll with the arrow and page keys, quit with q`;
   return { top: first, lines: rows > 1 ? [...shown, where] : shown };
 }
