@@ -1,4 +1,4 @@
-/** Errors of calls to picketd, with messages that name the place and the way out. */
+/** Errors from calls to picketd. The messages name the socket and the remedy. */
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
@@ -8,16 +8,16 @@ export type ControlErrorKind =
   | 'denied'
   | 'timeout'
   | 'gone'
-  /** The daemon refused the request: `problem` holds its document. */
+  /** The daemon refused the request, and `problem` holds its problem document. */
   | 'refused'
-  /** Something other than picketd answered. */
+  /** The response did not come from picketd. */
   | 'protocol';
 
 export class ControlError extends Error {
   override readonly name = 'ControlError';
   readonly kind: ControlErrorKind;
   readonly problem: Readonly<Record<string, unknown>> | undefined;
-  /** The system's code where there is one: ENOENT, ECONNREFUSED, EACCES ... */
+  /** The system error code, if any, such as ENOENT, ECONNREFUSED or EACCES. */
   readonly code: string | undefined;
   /** The message without its remedy. */
   readonly summary: string;
@@ -44,11 +44,11 @@ const START: Step = { command: ['systemctl', 'start', 'picket'] };
 const JOURNAL: Step = { command: ['journalctl', '-u', 'picket'] };
 
 export function timeoutError(after: Millis): ControlError {
-  const remedy = advise`. Look at: ${{ command: ['systemctl', 'status', 'picket'] }}, ${JOURNAL}`;
-  return new ControlError('timeout', { summary: `picketd did not answer within ${after / 1000} s`, remedy });
+  const remedy = advise`. Check ${{ command: ['systemctl', 'status', 'picket'] }} and ${JOURNAL}`;
+  return new ControlError('timeout', { summary: `picketd did not respond within ${after / 1000} s`, remedy });
 }
 
-/** Translates what node:http or JSON.parse threw. A ControlError passes unchanged. */
+/** Translates an error from node:http or JSON.parse. A ControlError is returned unchanged. */
 export function asControlError(error: unknown, socketPath: string, daemon = 'picketd'): ControlError {
   if (error instanceof ControlError) return error;
   const code = codeOf(error);
@@ -57,19 +57,19 @@ export function asControlError(error: unknown, socketPath: string, daemon = 'pic
     case 'ECONNREFUSED':
     case 'ENOTSOCK':
     case 'ENOTDIR': {
-      const summary = `picketd is not running on this host (no answer at ${socketPath})`;
-      const remedy = advise`. Start it: ${START}; if it ends again: ${JOURNAL}`;
+      const summary = `picketd is not running on this host (cannot connect to ${socketPath})`;
+      const remedy = advise`. Start it with ${START}; if it exits again, check ${JOURNAL}`;
       return new ControlError('no-daemon', { summary, remedy }, undefined, code);
     }
     case 'EACCES':
     case 'EPERM': {
-      const text = `permission denied at ${socketPath}: run as root or join group picket`;
+      const text = `permission denied for ${socketPath}; run as root or join the group picket`;
       return new ControlError('denied', text, undefined, code);
     }
     case 'ECONNRESET':
     case 'EPIPE':
     case 'ERR_STREAM_PREMATURE_CLOSE': {
-      const text = `${daemon} at ${socketPath} went away before it answered; a command may still go on: see picket status`;
+      const text = `${daemon} at ${socketPath} closed the connection before responding; a command may still be running (see picket status)`;
       return new ControlError('gone', text, undefined, code);
     }
     case 'EAGAIN': {
@@ -80,14 +80,14 @@ export function asControlError(error: unknown, socketPath: string, daemon = 'pic
       if (code === 'EINVAL' || code === 'ENAMETOOLONG') {
         return new ControlError(
           'no-daemon',
-          `${socketPath} can't be a unix socket: its path is too long`,
+          `${socketPath} is too long for a Unix socket path`,
           undefined,
           code,
         );
       }
       return new ControlError(
         'protocol',
-        `what answered at ${socketPath} is not ${daemon} (${errorMessage(error)})`,
+        `the response from ${socketPath} did not come from ${daemon} (${errorMessage(error)})`,
       );
   }
 }

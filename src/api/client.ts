@@ -1,6 +1,6 @@
 /**
- * Talks to picketd over its unix socket, for the command line and for tests. Every call ends within a bound; every
- * failure is a ControlError whose message can be shown to an administrator as it is.
+ * The client for picketd's Unix socket, used by the command line and by tests. Every call has a timeout, and every
+ * failure is a ControlError whose message can be shown to an operator unchanged.
  */
 
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
@@ -14,11 +14,11 @@ import type { ClusterEvent } from './types/status.ts';
 
 /** Responses are not validated, because the daemon may be older or newer than the client. */
 export interface ControlClient extends Calls<Operations> {
-  /** Metrics in the text format of Prometheus. */
+  /** Returns the metrics in the Prometheus text format. */
   metrics(): Promise<string>;
   /**
-   * Calls `onEvent` for each event; with `after`, first for the kept ones after it. `connected` is called once the
-   * stream is open. Resolves when `signal` aborts; rejects with ControlError when the daemon goes away.
+   * Calls `onEvent` for each event, starting with the stored events after `after` if it is set. `connected` is called
+   * once the stream is open. Resolves when `signal` aborts, and rejects with ControlError if the daemon disconnects.
    */
   follow(options: FollowOptions, onEvent: (event: ClusterEvent) => void): Promise<void>;
   /** Returns a client whose operations all use this timeout. */
@@ -33,12 +33,12 @@ export interface FollowOptions {
 
 export const DEFAULT_SOCKET = '/run/picket/control.sock';
 
-/** Deadline for a question: it is answered from memory, so a daemon that takes longer hangs. */
-const ANSWER_WITHIN: Millis = 10_000;
-/** Last resort for an operation, which may take as long as its agents' timeouts; the daemon itself ends it before. */
-const OPERATION_WITHIN: Millis = 3_600_000;
-/** Longest silence of the event stream: three of its keepalive comments. */
-const SILENCE: Millis = 45_000;
+/** Queries are served from memory, so a daemon that takes longer than this is hung. */
+const QUERY_TIMEOUT: Millis = 10_000;
+/** A last resort. An operation may take as long as its agents' timeouts, and the daemon ends it before this limit. */
+const OPERATION_TIMEOUT: Millis = 3_600_000;
+/** The event stream times out after three missed keepalive comments. */
+const STREAM_TIMEOUT: Millis = 45_000;
 
 /** Operations for everyone fall back to `status.sock` next to `socketPath` if the user may not open the latter. */
 export function createControlClient(socketPath: string): ControlClient {
@@ -50,7 +50,7 @@ export function createControlClient(socketPath: string): ControlClient {
     const { method, access, reply } = route;
     const { path, body } = encodeRequest(route, args);
     const timeout =
-      limit ?? route.timeout?.(...args) ?? (method === 'GET' ? ANSWER_WITHIN : OPERATION_WITHIN);
+      limit ?? route.timeout?.(...args) ?? (method === 'GET' ? QUERY_TIMEOUT : OPERATION_TIMEOUT);
     const send = async (socket: string): Promise<unknown> =>
       reply.decode(await exchange(socket, { method, path, timeout }, body));
     try {
@@ -72,8 +72,8 @@ export function createControlClient(socketPath: string): ControlClient {
     withTimeout,
     metrics: async () => {
       const from = (path: string): Promise<unknown> =>
-        exchange(path, { path: '/metrics', timeout: ANSWER_WITHIN }, undefined, String);
-      // Where they are made by another thread than that which sends the heartbeats.
+        exchange(path, { path: '/metrics', timeout: QUERY_TIMEOUT }, undefined, String);
+      // The read-only socket is preferred because its thread is not the one that sends heartbeats.
       return (await from(readOnlyPath).catch(() => from(socketPath))) as string;
     },
     follow: (options, onEvent) => follow(socketPath, readOnlyPath, options, onEvent),
@@ -102,7 +102,7 @@ function encodeRequest(
   };
 }
 
-/** Sends one request and reads its answer, JSON by default. Rejects with ControlError, also for a problem document. */
+/** Sends a request and parses the response, as JSON by default. Any error or problem document becomes a ControlError. */
 async function exchange(
   socketPath: string,
   options: RequestOptions,
@@ -141,7 +141,7 @@ function refusal(status: number, text: string): ControlError {
     const detail = typeof document['detail'] === 'string' ? document['detail'] : `HTTP status ${status}`;
     return new ControlError('refused', detail, document);
   } catch {
-    return new ControlError('protocol', `picketd answered with HTTP status ${status} and no explanation`);
+    return new ControlError('protocol', `picketd returned HTTP status ${status} without an explanation`);
   }
 }
 
@@ -152,7 +152,11 @@ async function follow(
   onEvent: (event: ClusterEvent) => void,
 ): Promise<void> {
   const path = after === undefined ? '/v1/events/stream' : `/v1/events/stream?after=${after}`;
-  const options: RequestOptions = { path, timeout: SILENCE, ...(signal === undefined ? {} : { signal }) };
+  const options: RequestOptions = {
+    path,
+    timeout: STREAM_TIMEOUT,
+    ...(signal === undefined ? {} : { signal }),
+  };
   try {
     const response = await connect(socketPath, options).catch((error: unknown) => {
       if (asControlError(error, socketPath).kind !== 'denied') throw error;
@@ -166,13 +170,13 @@ async function follow(
     throw asControlError(error, socketPath);
   }
   if (signal?.aborted !== true)
-    throw new ControlError('gone', `picketd ended the event stream at ${socketPath}`);
+    throw new ControlError('gone', `picketd closed the event stream at ${socketPath}`);
 }
 
-/** Longest line: no event of picketd is longer. */
+/** No event from picketd is longer than this. */
 const LINE_LIMIT = 4 * 1024 * 1024;
 
-/** Resolves at the end of the stream; rejects with what the stream or JSON.parse threw. */
+/** Resolves at the end of the stream, and rejects with any error from the stream or JSON.parse. */
 async function readEvents(
   stream: AsyncIterable<Uint8Array>,
   onEvent: (event: ClusterEvent) => void,
@@ -182,7 +186,7 @@ async function readEvents(
   for await (const chunk of stream) {
     const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
     rest = lines.pop() ?? '';
-    if (rest.length > LINE_LIMIT) throw new Error('an event without end');
+    if (rest.length > LINE_LIMIT) throw new Error('an event exceeds the size limit');
     for (const line of lines) {
       if (line.startsWith('data: ')) onEvent(JSON.parse(line.slice('data: '.length)) as ClusterEvent);
     }

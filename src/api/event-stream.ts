@@ -1,20 +1,20 @@
 /**
- * Server-sent events for a client that follows what happens. Kept events come first, then each new one; a comment every
- * 15 s shows both sides that the other is there. A client that doesn't read is dropped: it never makes the daemon wait.
+ * Streams cluster events as server-sent events, starting with the stored ones. A comment every 15 s serves as a
+ * keepalive for both sides. A client that stops reading is dropped, so it never blocks the daemon.
  */
 import type { ServerResponse } from 'node:http';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { ReadControl } from './operations.ts';
 
-/** A comment is sent this often, so that a client may take 3 missed ones for a dead daemon. */
+/** The interval between keepalive comments. A client may assume that the daemon is dead after missing three. */
 export const KEEPALIVE: Millis = 15_000;
-/** Bytes that may wait for a slow reader before it is dropped; it comes back with Last-Event-ID. */
+/** A slow client is dropped when this many bytes are buffered. It can resume with Last-Event-ID. */
 const BACKLOG_LIMIT = 4 * 1024 * 1024;
 
 /**
- * Answers `response` with events from `control` until either side closes. With `after`: first the kept events with a
- * greater sequence. The returned function ends the stream.
+ * Writes events from `control` to `response` until either side closes. With `after`, stored events with a greater
+ * sequence number are sent first. The returned function ends the stream.
  */
 export function streamEvents(
   response: ServerResponse,
@@ -33,7 +33,7 @@ export function streamEvents(
     last = event.sequence;
     write(`id: ${event.sequence}\nevent: ${event.name}\ndata: ${JSON.stringify(event)}\n\n`);
   };
-  // Events that happen while the kept ones are being sent: they come after those.
+  // Events that occur while the stored ones are being sent are queued to preserve the order.
   let early: ClusterEvent[] | undefined = after === undefined ? undefined : [];
   const catchUp = async (sequence: number): Promise<void> => {
     for (const event of await control.events(sequence)) send(event);
@@ -49,12 +49,12 @@ export function streamEvents(
 
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   write(': picket events\n\n');
-  const leave = control.onEvent((event) => (early === undefined ? send(event) : early.push(event)));
+  const unsubscribe = control.onEvent((event) => (early === undefined ? send(event) : early.push(event)));
   if (after !== undefined) catchUp(after).catch(() => response.destroy());
   beat();
   response.on('close', () => {
     cancel();
-    leave();
+    unsubscribe();
   });
   return () => response.end();
 }

@@ -122,10 +122,10 @@ const TABLE = {
     reply: commandReply,
     check({ verb, node, prefer, althoughUnclear }) {
       if (node !== undefined && verb !== 'enable' && verb !== 'relocate' && verb !== 'migrate')
-        refuse(400, `${verb} takes no node; enable, relocate and migrate do`);
+        refuse(400, `${verb} does not accept a node; only enable, relocate and migrate do`);
       if (prefer !== undefined && (verb !== 'enable' || node !== undefined))
-        refuse(400, 'prefer is for enable without a node');
-      if (althoughUnclear && verb !== 'disable') refuse(400, 'althoughUnclear is for disable');
+        refuse(400, 'prefer is only valid for enable without a node');
+      if (althoughUnclear && verb !== 'disable') refuse(400, 'althoughUnclear is only valid for disable');
     },
   }),
   fence: operation({
@@ -188,7 +188,7 @@ const TABLE = {
     restriction('unlock', { who }, { summary: 'End the lock and start waiting services' }),
     restriction(
       'maintenance',
-      { who, on: flag('True begins, false ends') },
+      { who, on: flag('True to begin maintenance, false to end it') },
       { summary: 'Suspend or resume the management of all services' },
     ),
   ],
@@ -202,7 +202,7 @@ const TABLE = {
       reply: {
         ...json(commands.ConfigDocument),
         encode: (found: commands.ConfigDocument | undefined, { version }: { readonly version?: number }) =>
-          found ?? refuse(404, `this node does not have version ${version} of cluster.xml`),
+          found ?? refuse(404, `this node does not have cluster.xml version ${version}`),
       },
     }),
     history: operation({
@@ -252,7 +252,7 @@ const TABLE = {
       reply: pushReply,
       toArgs({ version, file = false, ...change }): [ConfigRestoreCommand] {
         if (file === (version !== undefined))
-          refuse(400, 'give either version, the one to restore, or "file": true');
+          refuse(400, 'specify either the version to restore or "file": true');
         return [version === undefined ? { file: true, ...change } : { version, ...change }];
       },
     }),
@@ -307,7 +307,7 @@ const TABLE = {
       toArgs({ node, from, to, part, piece }): [node: string, request: ReportRequest] {
         if (from !== undefined && to !== undefined) return [node, { from, to }];
         if (part !== undefined && piece !== undefined) return [node, { part, piece }];
-        return refuse(400, 'from and to are missing, in ms since 1970; or part and piece');
+        return refuse(400, 'specify either from and to (in ms since 1970), or part and piece');
       },
       toRequest: (node, request) => ({ node, ...request }),
       // Slightly longer than one daemon waits for another.
@@ -324,8 +324,8 @@ const TABLE = {
         resource: commands.drbdResource,
         peers: optional(shortText("The peers' host names in DRBD, separated by spaces"), ''),
         address: optional(shortText("The peer's replication address"), ''),
-        peerId: optional(count("DRBD 9's number of the peer", 255)),
-        patience: count('For how many seconds the handler waits', 600),
+        peerId: optional(count("The peer's node ID in DRBD 9", 255)),
+        patience: count('How long the handler waits, in seconds', 600),
       },
       reply: json(commands.DrbdFencePeerResult),
       toArgs: ({ peers, patience, ...rest }): [commands.DrbdFencePeerCommand] => [

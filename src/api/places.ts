@@ -1,23 +1,23 @@
 /**
- * Places for a limited number of clients of a socket. When all are taken, the one that has been idle for the longest
- * time is dropped for a new one. A client that is being answered is never dropped.
+ * Limits the number of clients on a socket. At the limit, a new client replaces the one that has been idle longest. A
+ * client with a request in progress is never dropped.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 
 type Socket = IncomingMessage['socket'];
 
 export interface Places {
-  /** Call it for every request; the client is busy until it has the answer. */
+  /** Call this for every request. The client is busy until its response is complete. */
   busy(socket: Socket, response: ServerResponse): void;
 }
 
 /**
- * `refuse` is called with a new client for whom there is no place, since all others are being answered. `event`: the one with
- * which the server announces a client; under TLS that is `secureConnection`.
+ * `refuse` is called with a new client if all existing clients are busy. `event` is the server's event for a new client,
+ * which is `secureConnection` under TLS.
  */
 export function limitClients(
   server: Server,
-  most: number,
+  maxClients: number,
   refuse: (socket: Socket) => void,
   event: 'connection' | 'secureConnection' = 'connection',
 ): Places {
@@ -25,7 +25,7 @@ export function limitClients(
   const idle = new Set<Socket>();
   const open = new Set<Socket>();
   server.on(event, (socket: Socket) => {
-    if (open.size >= most) {
+    if (open.size >= maxClients) {
       const [longest] = idle;
       if (longest === undefined) return refuse(socket);
       idle.delete(longest);

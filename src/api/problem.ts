@@ -1,4 +1,4 @@
-/** Errors of the HTTP API as problem documents (RFC 9457), in words that an administrator can act on. */
+/** Represents HTTP API errors as problem documents (RFC 9457), with messages that an operator can act on. */
 
 import { ResultCode } from './types/result-code.ts';
 import { type Infer, integer, list, nullable, object, oneOf, optional, text } from './types/schema.ts';
@@ -16,7 +16,7 @@ export const Problem = object({
   problems: optional(list(text(), 'Errors in a refused configuration, one line each')),
 });
 
-/** Thrown by route handlers and the body reader; answered as its problem document. */
+/** Thrown by route handlers and the body reader. The server responds with its problem document. */
 export class ProblemError extends Error {
   override readonly name = 'ProblemError';
   readonly problem: Problem;
@@ -28,17 +28,17 @@ export class ProblemError extends Error {
 
 const TITLES: Readonly<Record<number, string>> = {
   400: 'Bad request',
-  401: 'No link',
-  403: 'Not allowed',
+  401: 'Unauthorized',
+  403: 'Forbidden',
   404: 'Not found',
   405: 'Method not allowed',
-  408: 'Request too slow',
+  408: 'Request timeout',
   409: 'Refused',
   413: 'Request too large',
   422: 'Configuration refused',
   500: 'Internal error',
   502: 'Failed',
-  503: 'Not now',
+  503: 'Service unavailable',
 };
 
 export function problem(status: number, detail: string): Problem {
@@ -49,7 +49,7 @@ export function refuse(status: number, detail: string): never {
   throw new ProblemError(problem(status, detail));
 }
 
-/** The HTTP status that fits a result best; clients that care read `code`. */
+/** Returns the closest HTTP status for a result. Clients that need the exact result read `code`. */
 export function statusOf(code: ResultCode): number {
   switch (code) {
     case 'SUCCESS':

@@ -1,7 +1,7 @@
 /**
- * Passes the questions that everyone on the host may ask over a message channel between two threads: `answerRemote`
- * runs at the node, `remoteControl` at the HTTP server. Clients that ask while the same question is in progress share
- * the next answer; so no answer is older than its question, and a crowd costs the node no more than one reader does.
+ * Passes unprivileged queries between two threads. `answerRemote` runs in the node's thread, and `remoteControl` in the
+ * HTTP server's. Clients that send a query while an identical one is in progress share the next response. A response is
+ * therefore never older than its request, and many clients cost the node no more than one.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
@@ -9,23 +9,23 @@ import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
 import { ProblemError, problem } from './problem.ts';
 
-type Question = readonly [operation: string, args: readonly unknown[]];
+type Query = readonly [operation: string, args: readonly unknown[]];
 
 interface Asked {
   readonly id: number;
-  readonly question: Question;
+  readonly question: Query;
 }
 
-type Told =
+type Notification =
   | { readonly events: readonly ClusterEvent[] }
   | { readonly id: number; readonly answer: unknown }
   | { readonly id: number; readonly failed: string };
 
 const FOR_EVERYONE = OPERATIONS.filter(({ access }) => access === 'everyone');
 
-const MOST_QUESTIONS = 1_000;
+const MAX_PENDING = 1_000;
 
-/** Time for which events are gathered: waking the other thread for each one would delay the failover that they tell of. */
+/** Events are batched for this long, because waking the other thread for each one would delay a failover. */
 const GATHER_MS: Millis = 20;
 
 /** See src/host/thread-channel.ts. */
@@ -34,45 +34,45 @@ interface Channel {
   readonly receive: (listener: (message: unknown) => void) => void;
 }
 
-/** Answers questions until the channel closes. The returned function sends the last events, and ends them. */
+/** Serves queries until the channel closes. The returned function flushes the pending events and unsubscribes. */
 export function answerRemote(control: ReadControl, channel: Channel, clock: Clock): () => void {
   const inTurn = createTurns(clock);
   const events: ClusterEvent[] = [];
   let cancel: Cancel = () => {};
 
-  function tellEvents(): void {
+  function flushEvents(): void {
     cancel();
-    if (events.length > 0) channel.send({ events: events.splice(0) } satisfies Told);
+    if (events.length > 0) channel.send({ events: events.splice(0) } satisfies Notification);
   }
 
-  /** No answer overtakes an event. */
-  function tell(told: Told): void {
-    tellEvents();
-    channel.send(told);
+  /** Flushes the events first, so that no response overtakes an event. */
+  function notify(notification: Notification): void {
+    flushEvents();
+    channel.send(notification);
   }
 
   channel.receive((message) =>
     inTurn(() => {
-      const { id, question } = message as Asked;
-      // Up to its first wait, the answer is computed within the turn.
-      const answer = new Promise((resolve) => resolve(answerTo(control, question)));
-      // Also reached when an answer can't be sent to the other thread.
+      const { id, question: query } = message as Asked;
+      // The synchronous part of the query runs within the turn.
+      const answer = new Promise((resolve) => resolve(answerTo(control, query)));
+      // The catch also handles a response that cannot be sent to the other thread.
       answer
-        .then((found) => tell({ id, answer: found }))
-        .catch((error: unknown) => tell({ id, failed: String(error) }));
+        .then((found) => notify({ id, answer: found }))
+        .catch((error: unknown) => notify({ id, failed: String(error) }));
     }),
   );
-  const leave = control.onEvent((event) => {
-    if (events.push(event) === 1) cancel = clock.after(GATHER_MS, tellEvents);
+  const unsubscribe = control.onEvent((event) => {
+    if (events.push(event) === 1) cancel = clock.after(GATHER_MS, flushEvents);
   });
   return () => {
-    leave();
-    tellEvents();
+    unsubscribe();
+    flushEvents();
   };
 }
 
 /** `control` is the whole node, and the other thread serves every user of the host, so the access is checked again. */
-function answerTo(control: ReadControl, [name, args]: Question): unknown {
+function answerTo(control: ReadControl, [name, args]: Query): unknown {
   if (!FOR_EVERYONE.some((operation) => operation.name === name))
     throw new Error(`${name} is only for operators`);
   return invoke(control, name, args);
@@ -83,28 +83,28 @@ export function remoteControl(channel: Channel): ReadControl {
   const open = new Map<number, PromiseWithResolvers<unknown>>();
   let last = 0;
   channel.receive((message) => {
-    // The threads have words of their own on this channel.
+    // The threads also send their own control messages on this channel.
     if (typeof message !== 'object') return;
-    const told = message as Told;
-    if ('events' in told) {
-      for (const event of told.events) for (const listener of listeners) listener(event);
+    const notification = message as Notification;
+    if ('events' in notification) {
+      for (const event of notification.events) for (const listener of listeners) listener(event);
       return;
     }
-    const asked = open.get(told.id);
-    open.delete(told.id);
-    if ('failed' in told) asked?.reject(new Error(told.failed));
-    else asked?.resolve(told.answer);
+    const asked = open.get(notification.id);
+    open.delete(notification.id);
+    if ('failed' in notification) asked?.reject(new Error(notification.failed));
+    else asked?.resolve(notification.answer);
   });
-  const ask = shared(async (question: Question) => {
-    if (open.size >= MOST_QUESTIONS)
-      throw new ProblemError(problem(503, 'too many different questions at once: ask again in a second'));
+  const ask = shared(async (query: Query) => {
+    if (open.size >= MAX_PENDING)
+      throw new ProblemError(problem(503, 'too many concurrent requests; try again in a second'));
     const asked = Promise.withResolvers<unknown>();
     open.set(++last, asked);
-    channel.send({ id: last, question } satisfies Asked);
+    channel.send({ id: last, question: query } satisfies Asked);
     return asked.promise;
   });
   return {
-    ...(implement(FOR_EVERYONE, (...question) => ask(question)) as ReadControl),
+    ...(implement(FOR_EVERYONE, (...query) => ask(query)) as ReadControl),
     onEvent(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);
@@ -112,14 +112,14 @@ export function remoteControl(channel: Channel): ReadControl {
   };
 }
 
-/** Makes one call at a time for the same question; all that ask during a call share the next one. */
-function shared<Asked, Answer>(ask: (question: Asked) => Promise<Answer>): typeof ask {
+/** Runs one call at a time for each distinct query. Callers that arrive during a call share the next one. */
+function shared<Asked, Answer>(ask: (query: Asked) => Promise<Answer>): typeof ask {
   const running = new Map<string, Promise<Answer>>();
   const next = new Map<string, Promise<Answer>>();
-  async function begin(question: Asked, key: string): Promise<Answer> {
+  async function begin(query: Asked, key: string): Promise<Answer> {
     await running.get(key)?.catch(() => {});
     next.delete(key);
-    const answer = ask(question);
+    const answer = ask(query);
     running.set(key, answer);
     try {
       return await answer;
@@ -127,18 +127,17 @@ function shared<Asked, Answer>(ask: (question: Asked) => Promise<Answer>): typeo
       if (running.get(key) === answer) running.delete(key);
     }
   }
-  return (question) => {
-    const key = JSON.stringify(question);
-    const answer = next.get(key) ?? begin(question, key);
+  return (query) => {
+    const key = JSON.stringify(query);
+    const answer = next.get(key) ?? begin(query, key);
     next.set(key, answer);
     return answer;
   };
 }
 
 /**
- * Answers questions in turns on the daemon's thread: after each the thread is free for as long as that one took, so that
- * heartbeats leave in time however many ask. Calls each `work` once, in the order they came; never within the call
- * itself.
+ * Throttles queries on the daemon's thread. After each query, the thread stays free for as long as that query took, so
+ * heartbeats are sent on time under any load. Each `work` is called once, asynchronously and in order of arrival.
  */
 function createTurns(clock: Clock): (work: () => void) => void {
   const waiting: (() => void)[] = [];

@@ -8,9 +8,9 @@ import { shortText } from './types/schema.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** Largest request body, in bytes. */
+/** The default maximum size of a request body, in bytes. */
 export const BODY_LIMIT = 64 * 1024;
-/** How much of a body that is too long is read and dropped, so that the client gets to see why it was refused. */
+/** How much of an oversized body is read and discarded, so that the client can receive the error response. */
 const DRAIN_LIMIT = 16 * 1024 * 1024;
 
 export type Match =
@@ -52,7 +52,7 @@ function decode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    return refuse(400, 'the path has a broken % escape');
+    return refuse(400, 'the path contains an invalid % escape');
   }
 }
 
@@ -65,7 +65,7 @@ export async function readBody(request: IncomingMessage, limit: number = BODY_LI
     if (size > DRAIN_LIMIT) break;
     if (size <= limit) chunks.push(chunk);
   }
-  if (size > limit) refuse(413, `the body may have ${limit} bytes`);
+  if (size > limit) refuse(413, `the body exceeds the limit of ${limit} bytes`);
   if (size === 0) return {};
   const value = parse(Buffer.concat(chunks));
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
@@ -82,11 +82,11 @@ function parse(data: Buffer): unknown {
   }
 }
 
-/** Throws ProblemError 400 for a field that is not in `known`: a misspelt one must not be dropped in silence. */
+/** Throws ProblemError 400 for a field that is not in `known`, so that a misspelled field is not silently ignored. */
 export function onlyFields(body: Values, known: readonly string[]): void {
   for (const name of Object.keys(body)) {
     if (known.includes(name)) continue;
-    const allowed = known.length === 0 ? 'no fields are known here' : `known: ${known.join(', ')}`;
+    const allowed = known.length === 0 ? 'this request has no fields' : `allowed: ${known.join(', ')}`;
     refuse(400, `unknown field ${JSON.stringify(name.slice(0, 40))} (${allowed})`);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The HTTP API on a unix socket: who may ask what, how long a request may take to arrive, and how errors are answered.
- * ClusterControl does the work. A slow, silent or vanished client costs one connection and nothing else; an operation
- * goes on when the client that asked for it goes away.
+ * Serves the HTTP API on a Unix socket, with access control, timeouts and error responses. ClusterControl implements the
+ * operations. A slow or unresponsive client only occupies one connection, and an operation continues if its client
+ * disconnects.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -25,7 +25,7 @@ type Served =
   | { readonly access: 'read'; readonly control: ReadControl };
 
 interface ServerOptions {
-  /** Path where clients find the socket, e.g. /run/picket/control.sock. */
+  /** The path that clients connect to, such as /run/picket/control.sock. */
   readonly socketPath: string;
   readonly clock: Clock;
   readonly log: Log;
@@ -34,7 +34,7 @@ interface ServerOptions {
 
 /** Operations on socket files, implemented by src/host/control-socket.ts. */
 export interface SocketFiles {
-  /** Returns a path to bind to, where nobody can connect yet. Rejects with HostError if a daemon answers at `path`. */
+  /** Returns a private path to bind to. Rejects with HostError if a daemon is already listening at `path`. */
   claim(path: string): Promise<string>;
   /** Gives the bound file its mode and group and moves it to `path`. Rejects with HostError. */
   publish(bound: string, path: string, access: 'read' | 'write'): Promise<void>;
@@ -42,35 +42,38 @@ export interface SocketFiles {
 }
 
 export interface ControlServer {
-  /** Takes no more requests, ends event streams, gives held answers one second, removes the socket file. */
+  /** Stops accepting requests, ends event streams, gives pending responses one second and removes the socket file. */
   close(): Promise<void>;
 }
 
-/** A request must have arrived within this time; an answer must have been taken within it. */
-const PATIENCE: Millis = 30_000;
+/** The time limit for receiving a request, and for sending a response. */
+const REQUEST_TIMEOUT: Millis = 30_000;
 const CLOSE_GRACE: Millis = 1_000;
 const MAX_CONNECTIONS = 256;
-/** Most connections that follow events, and so stay open. */
+/** The maximum number of event streams, which keep their connections open. */
 const MAX_STREAMS = 192;
 
-/** Serves until closed. Rejects with HostError (or the system's error) when the socket can't be made. */
+/** Serves until closed. Rejects with HostError or a system error if the socket cannot be created. */
 export async function serveControl(options: ControlOptions): Promise<ControlServer> {
   const { socketPath, sockets } = options;
   const streams = new Set<() => void>();
   const server = createServer(
     {
       headersTimeout: 10_000,
-      requestTimeout: PATIENCE,
+      requestTimeout: REQUEST_TIMEOUT,
       keepAliveTimeout: 5_000,
       connectionsCheckingInterval: 2_000,
     },
     (request, response) => {
-      places.busy(request.socket, response);
+      clients.busy(request.socket, response);
       void answer(options, streams, request, response);
     },
   );
-  const places = limitClients(server, MAX_CONNECTIONS, (socket) => {
-    tell(socket, problem(503, `${MAX_CONNECTIONS} clients are being answered: try again in a second`));
+  const clients = limitClients(server, MAX_CONNECTIONS, (socket) => {
+    sendRawProblem(
+      socket,
+      problem(503, `the limit of ${MAX_CONNECTIONS} concurrent requests is reached; try again in a second`),
+    );
   });
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuseSocket(error, socket));
   const bound = await sockets.claim(socketPath);
@@ -95,8 +98,7 @@ export async function serveControl(options: ControlOptions): Promise<ControlServ
 
 function listen(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    // After `listen` an error means that a client could not be taken, for lack of memory for example. The next one may
-    // be.
+    // After `listen`, an error only means that one client could not be accepted, for example for lack of memory.
     server.on('error', reject);
     server.listen(path, resolve);
   });
@@ -115,8 +117,8 @@ async function answer(
     if (error instanceof ProblemError) {
       sendProblem(request, response, error.problem);
     } else if (!request.readableAborted && !response.destroyed) {
-      options.log.error({ err: error, url: request.url }, 'a control request failed for a reason of our own');
-      sendProblem(request, response, problem(500, 'Picket made a mistake; its log has the details'));
+      options.log.error({ err: error, url: request.url }, 'internal error in an API request');
+      sendProblem(request, response, problem(500, 'internal error; see the log of picketd for details'));
     }
   }
 }
@@ -131,14 +133,14 @@ async function dispatch(
   const [pathname = '/', search = ''] = splitOnce(request.url ?? '/');
   const found = match(method, pathname);
   if (found.kind === 'none') {
-    refuse(404, `nothing is at ${pathname.slice(0, 100)}; see /v1/openapi.json`);
+    refuse(404, `no route matches ${pathname.slice(0, 100)}; see /v1/openapi.json`);
   }
   if (found.kind === 'wrong-method') {
     response.setHeader('allow', found.allowed.join(', '));
-    refuse(405, `${pathname} takes ${found.allowed.join(' or ')}, not ${method}`);
+    refuse(405, `${pathname} accepts ${found.allowed.join(' or ')}, not ${method}`);
   }
   const { route, path } = found;
-  if (options.access === 'read' && route.access !== 'everyone') refuse(403, notHere(route));
+  if (options.access === 'read' && route.access !== 'everyone') refuse(403, deniedMessage(route));
   const fields = parseRequest(
     route,
     path,
@@ -149,7 +151,7 @@ async function dispatch(
   switch (route.name) {
     case 'stream': {
       if (streams.size >= MAX_STREAMS)
-        refuse(503, `${MAX_STREAMS} clients follow the events already: end some of them`);
+        refuse(503, `the limit of ${MAX_STREAMS} event streams is reached; close some of them`);
       const after = (fields['after'] as number | undefined) ?? lastEventId(request);
       const end = streamEvents(response, control, options.clock, after);
       streams.add(end);
@@ -168,10 +170,10 @@ async function dispatch(
   }
 }
 
-function notHere({ method }: Operation): string {
+function deniedMessage({ method }: Operation): string {
   return method === 'GET'
-    ? 'this is not for everyone on the host: ask at control.sock'
-    : 'this socket is for reading only; commands go to control.sock';
+    ? 'this request requires operator access; send it to control.sock'
+    : 'this socket is read-only; send commands to control.sock';
 }
 
 function splitOnce(url: string): readonly string[] {
@@ -179,7 +181,7 @@ function splitOnce(url: string): readonly string[] {
   return at < 0 ? [url] : [url.slice(0, at), url.slice(at + 1)];
 }
 
-/** The header that a browser's EventSource sends when it connects again. */
+/** A browser's EventSource sends this header when it reconnects. */
 function lastEventId(request: IncomingMessage): number | undefined {
   const text = request.headers['last-event-id'];
   return typeof text === 'string' && /^\d{1,15}$/.test(text) ? Number(text) : undefined;
@@ -187,7 +189,7 @@ function lastEventId(request: IncomingMessage): number | undefined {
 
 function sendProblem(request: IncomingMessage, response: ServerResponse, document: Problem): void {
   if (response.headersSent || response.destroyed) return;
-  // The rest of the request won't be read, so the connection can't carry another one.
+  // The rest of the request will not be read, so the connection cannot be reused.
   if (!request.complete) response.setHeader('connection', 'close');
   send(response, document.status, 'application/problem+json', `${JSON.stringify(document)}\n`);
 }
@@ -199,7 +201,7 @@ function sendJson(response: ServerResponse, value: unknown): void {
 function send(response: ServerResponse, status: number, type: string, text: string): void {
   if (response.destroyed) return;
   const data = Buffer.from(text);
-  response.setTimeout(PATIENCE, () => response.destroy());
+  response.setTimeout(REQUEST_TIMEOUT, () => response.destroy());
   response.writeHead(status, {
     'content-type': type,
     'content-length': data.length,
@@ -208,7 +210,7 @@ function send(response: ServerResponse, status: number, type: string, text: stri
   response.end(data);
 }
 
-/** Answers a request that isn't HTTP, or didn't arrive in time, on the bare socket, and closes that. */
+/** Responds directly on the socket to a malformed or timed-out request, and closes the socket. */
 function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
@@ -216,12 +218,12 @@ function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   }
   const document =
     error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-      ? problem(408, 'the request did not arrive in time')
+      ? problem(408, 'timed out waiting for the request')
       : problem(400, 'this is not an HTTP/1.1 request');
-  tell(socket, document);
+  sendRawProblem(socket, document);
 }
 
-function tell(socket: Duplex, document: Problem): void {
+function sendRawProblem(socket: Duplex, document: Problem): void {
   const data = `${JSON.stringify(document)}\n`;
   const head = `HTTP/1.1 ${document.status} ${document.title}\r\nconnection: close\r\n`;
   const type = 'content-type: application/problem+json\r\n';

@@ -1,4 +1,4 @@
-/** How `picket web` asks picket-web for a link: over a unix socket of its own, with the permissions of picketd's. */
+/** Requests links for `picket web` from picket-web, over a separate Unix socket with the same permissions as picketd's. */
 import { request } from 'node:http';
 import type { Millis } from '#src/host/ports.ts';
 import { DEFAULT_SOCKET } from './client.ts';
@@ -6,9 +6,9 @@ import { asControlError, ControlError } from './client-error.ts';
 
 export interface LinkRequest {
   readonly right: 'look' | 'command';
-  /** How long the link works, ms. */
+  /** How long the link is valid. */
   readonly length: Millis;
-  /** User under whose name commands are recorded. */
+  /** The user name under which commands are recorded. */
   readonly who: string;
 }
 
@@ -16,27 +16,27 @@ export interface Link {
   readonly url: string;
   /** Wall-clock ms. */
   readonly expires: Millis;
-  /** Port on loopback, for a way through ssh; null where the page has an address of its own. */
+  /** The loopback port for an SSH tunnel; null if the page has its own address. */
   readonly port: number | null;
 }
 
-/** Places of picket-web for a picketd: its socket, and the file of its links. */
+/** Returns the paths of picket-web's socket and link file for a given picketd. */
 export function webPlaces(controlSocket: string): { readonly socket: string; readonly links: string } {
-  // The unit's program may not write where picketd's socket is.
+  // The systemd unit cannot write to the directory of picketd's socket.
   if (controlSocket === DEFAULT_SOCKET)
     return { socket: '/run/picket-web/web.sock', links: '/var/lib/picket-web/links' };
-  const folder = controlSocket.replace(/[^/]*$/, '');
-  return { socket: `${folder}web.sock`, links: `${folder}web-links` };
+  const directory = controlSocket.replace(/[^/]*$/, '');
+  return { socket: `${directory}web.sock`, links: `${directory}web-links` };
 }
 
-const ANSWER_WITHIN: Millis = 10_000;
+const RESPONSE_TIMEOUT: Millis = 10_000;
 
-/** Undefined where no picket-web runs. Rejects with ControlError. */
+/** Returns undefined if picket-web is not running. Rejects with ControlError. */
 export function askForLink(socket: string, wanted: LinkRequest): Promise<Link | undefined> {
   return ask(socket, '/link', wanted) as Promise<Link | undefined>;
 }
 
-/** Makes all links void, and ends what they have opened. False where no picket-web runs. Rejects with ControlError. */
+/** Revokes all links and ends their sessions. Returns false if picket-web is not running. Rejects with ControlError. */
 export async function revokeLinks(socket: string): Promise<boolean> {
   return (await ask(socket, '/revoke', {})) !== undefined;
 }
@@ -60,7 +60,7 @@ function post(
   body: string,
 ): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {
-    const sent = request({ socketPath, path, method: 'POST', timeout: ANSWER_WITHIN }, (response) => {
+    const sent = request({ socketPath, path, method: 'POST', timeout: RESPONSE_TIMEOUT }, (response) => {
       let text = '';
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {
@@ -71,7 +71,7 @@ function post(
     });
     sent.on('timeout', () =>
       sent.destroy(
-        new ControlError('timeout', `picket-web did not answer within ${ANSWER_WITHIN / 1_000} s`),
+        new ControlError('timeout', `picket-web did not respond within ${RESPONSE_TIMEOUT / 1_000} s`),
       ),
     );
     sent.on('error', reject);

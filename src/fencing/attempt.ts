@@ -1,7 +1,7 @@
 /**
- * Carries out one attempt at one fence method: look, shoot, verify, power on. Evidence decides, not the exit code of
- * the shot: off means that status read off twice in a row on every device that can tell, and that the target
- * shows no sign of life afterwards.
+ * Executes one attempt with one fence method: precheck, power off, verify and power on. The exit code of the power-off
+ * command is not proof. The target is confirmed off when every device that can read the power reports off twice in a
+ * row, and the target shows no sign of life afterwards.
  */
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentFailure, Answer } from '#src/fencing/drivers/driver.ts';
@@ -19,38 +19,38 @@ export interface AttemptFailure {
   readonly unreachable?: true;
 }
 
-/** Every device of the method has taken its order, or reads off; nothing is proven yet. */
+/** Every device of the method has accepted its command or reads off. Nothing is proven yet. */
 export interface Shots {
   readonly kind: 'shot';
   readonly agentMs: Millis;
   readonly shotMs: Millis;
-  /** Whether the method's only device read off after its order: that counts as the first of two readings. */
+  /** Whether the method's only device read off after the command, which serves as the first of the two readings. */
   readonly readOff: boolean;
 }
 
 export type Proof = { readonly kind: 'proven' } & Omit<Confirmation, 'shotMs' | 'powerOn' | 'method'>;
 
-/** Result of the precheck: `found` if it proves the target off. */
+/** The result of the precheck, which is `found` if it confirms that the target is off. */
 export type Look =
   | { readonly kind: 'found'; readonly plan: MethodPlan; readonly proof: Proof }
-  /** `device` reads on, if any does. */
+  /** `device` is a device that reads on, if there is one. */
   | { readonly kind: 'nothing'; readonly device?: string };
 
-/** Pause between two readings; the first pauses are shorter. */
+/** The interval between readings. The first intervals are shorter. */
 const BETWEEN_READINGS: Millis = 1_000;
 const FIRST_PAUSE: Millis = 125;
-/** Pause between two readings of off before any shot. After a shot they follow at once, as agents take their time. */
-const SECOND_LOOK_WITHOUT_SHOT: Millis = 1_000;
-/** Longest status reading after a failed shot: the next method must not wait long for a device that is not there. */
+/** The interval between the two precheck readings. Readings after a command need none, because agents are slow. */
+const PRECHECK_INTERVAL: Millis = 1_000;
+/** The timeout of the reading after a failed command, so that an absent device does not delay the next method. */
 const DOUBT_TIMEOUT: Millis = 10_000;
 /** How long packets that the target sent before it lost power may still arrive. */
 export const IN_FLIGHT: Millis = 5_000;
 const ON_TRIES = 2;
-const DOUBTED = 'it reported off while the node was alive, so it is not trusted until it reports on';
-/** Failures after which the device was told nothing, and a reading would fail in the same way. */
-const UNTOLD: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
+const DOUBTED = 'the device reported off while the node was alive, so it is not trusted until it reports on';
+/** Failures in which no command reached the device, and a reading would fail in the same way. */
+const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
 
-/** Tells each device in order to cut the power. After a failed shot, a reading decides whether the others are told. */
+/** Sends the power-off command to each device in order. After a failure, a reading decides whether to continue. */
 export async function shoot(
   ports: AttemptPorts,
   plan: MethodPlan,
@@ -60,7 +60,7 @@ export async function shoot(
   let readMs = 0;
   let readOff = false;
   for (const { device, command, verifiable, doubted, leavesHostUp } of plan.off) {
-    if (cancel.aborted) return failed(device, 'called off');
+    if (cancel.aborted) return failed(device, 'canceled');
     if (doubted === true) {
       const before = await ports.call(device, 'status', cancel);
       readMs += before.ms;
@@ -82,7 +82,7 @@ export async function shoot(
     shotMs += answer.ms;
     if (answer.kind === 'ok') readOff = plan.off.length === 1 && verifiable && answer.readOff === true;
     if (answer.kind !== 'failed') continue;
-    if (!verifiable || UNTOLD.includes(answer.failure)) return failed(device, answer.reason, answer);
+    if (!verifiable || NOT_SENT.includes(answer.failure)) return failed(device, answer.reason, answer);
     const reading = await ports.call(
       { ...device, timeout: Math.min(device.timeout, DOUBT_TIMEOUT) },
       'status',
@@ -90,12 +90,7 @@ export async function shoot(
     );
     readMs += reading.ms;
     if (reading.kind === 'power' && !reading.on) continue;
-    return failed(
-      device,
-      `${answer.reason}; afterwards status ${said(reading, answer.reason)}`,
-      answer,
-      reading,
-    );
+    return failed(device, `${answer.reason}; status ${said(reading, answer.reason)}`, answer, reading);
   }
   const wait = powerWait(devicesOf(plan));
   if (wait > 0) await pause(ports.clock, wait, cancel);
@@ -103,10 +98,10 @@ export async function shoot(
 }
 
 /**
- * Reads the power until it is proven off. Bounded by `pollingTime` and one reading; a device that does not answer in
- * time, or is missing, ends it at once. `readOff` of the shots counts as the first reading, and the second is always a
- * call of its own: two readings of one session could both be what the device remembered when it was told. A target that
- * still responds is given the same time as one that still reads on: its power may lag, or packets may be in flight.
+ * Polls the power until it is confirmed off, for at most `pollingTime` plus one reading. A timeout or a missing agent
+ * ends the polling immediately. `readOff` serves as the first reading. The second is always a separate call, because two
+ * readings in one session could both return a value that the device cached when it received the command. A target that
+ * still responds gets the same time as one that still reads on, because its power may lag or packets may be in flight.
  */
 export async function verify(
   ports: AttemptPorts,
@@ -116,7 +111,7 @@ export async function verify(
 ): Promise<Proof | AttemptFailure> {
   const provable = plan.off.filter(({ verifiable }) => verifiable);
   let agentMs = 0;
-  // No device can read the power: the success of their agents is the only evidence.
+  // If no device can read the power, the success of the agents is the only evidence.
   let offs = provable.length === 0 ? 2 : Number(readOff);
   let hasResponded = false;
   let deadline = ports.clock.now() + pollingTime(devicesOf(plan));
@@ -127,7 +122,7 @@ export async function verify(
       agentMs += reading.ms;
       if (reading.kind !== 'off') {
         if (reading.hopeless || isOver())
-          return failed(reading.device, `after the shot, status ${reading.reason}`);
+          return failed(reading.device, `after the power-off command, status ${reading.reason}`);
         break;
       }
       offs += 1;
@@ -155,7 +150,7 @@ export function rejected(ports: AttemptPorts, plan: MethodPlan, sign: string): A
   return failed(powerDevices(plan.off)[0] ?? '', `the device reports off, but the node is alive: ${sign}`);
 }
 
-/** Reads the power before any shot, by the first method that answers. Proof is that all its devices read off twice. */
+/** The precheck. Uses the first method that responds, and confirms the target off if all its devices read off twice. */
 export async function look(
   ports: AttemptPorts,
   plans: readonly (MethodPlan | UnusableMethod)[],
@@ -172,19 +167,19 @@ export async function look(
     if (first.kind === 'unreadable') continue;
     if (first.kind === 'on') return { kind: 'nothing', device: first.device };
     // The first reading may follow a power-off command of an earlier view.
-    await pause(ports.clock, Math.max(SECOND_LOOK_WITHOUT_SHOT, powerWait(devicesOf(plan))), cancel);
+    await pause(ports.clock, Math.max(PRECHECK_INTERVAL, powerWait(devicesOf(plan))), cancel);
     const second = await readAll(ports, plan.off, cancel);
     if (second.kind !== 'off') return { kind: 'nothing' };
     if ((await signOfLife(ports, plan.off, cancel)) !== undefined || cancel.aborted)
       return { kind: 'nothing' };
     const agentMs = first.ms + second.ms;
-    const words = 'already off: status read off twice, a second apart, before any shot';
+    const description = 'already off (status read off twice, a second apart, before any power-off command)';
     return {
       kind: 'found',
       plan,
       proof: {
         kind: 'proven',
-        evidence: words,
+        evidence: description,
         verified: true,
         alreadyOff: true,
         agentMs,
@@ -194,7 +189,7 @@ export async function look(
   return { kind: 'nothing' };
 }
 
-/** Powers on every device of the plan; one that fails a second time is reported. True if all took the order. */
+/** Powers on every device of the plan, and reports any that fails twice. Returns true if all accept the command. */
 export async function powerOn(ports: AttemptPorts, plan: MethodPlan, cancel: AbortSignal): Promise<boolean> {
   let agentMs = 0;
   let all = true;
@@ -236,7 +231,7 @@ function evidence(plan: MethodPlan): string {
     .filter(({ verifiable }) => !verifiable)
     .map(
       ({ device, command }) =>
-        `${device.agent} (${device.name}) reported success of ${command}, which it can't verify`,
+        `${device.agent} (${device.name}) reported a successful ${command}, but cannot verify it`,
     );
   const proven =
     provable.length > 0 ? [`status read off twice on ${[...new Set(provable)].join(' and ')}`] : [];

@@ -1,11 +1,11 @@
 /**
- * What the watchdog timer of a BMC tells in the race of two nodes: how long ago its host fed it.
+ * Uses a BMC's watchdog timer, which shows when its host last fed it, to shorten the fence race between two nodes.
  *
- * A daemon feeds before it shoots, and lets a shot of the other node land first where it finds that it had not fed for
- * `unfedLimit`. So a peer that has not fed for so long, and not since it can know of the loss, has no shot under way and
- * sends none: its turn need not be waited for.
+ * A daemon feeds the timer before it fences. If it finds that it has not fed it for `unfedLimit`, it first waits for any
+ * power-off command from its peer to take effect. A peer that has not fed its timer for that long, and not since it
+ * could have detected the loss, therefore has no command in flight and will send none. Its turn can be skipped.
  *
- * A timer that reports a wrong value can at worst power off both nodes.
+ * In the worst case, a timer that reports a wrong value causes both nodes to be powered off.
  */
 
 import type { HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
@@ -14,7 +14,7 @@ import type { AgentPorts, BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { BUILT_IN, driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** Reads the timer of a node's BMC; words for why not, when none runs or it can't be read. Never rejects. */
+/** Returns the timer of a node's BMC, or the reason why it is not running or not readable. Never rejects. */
 export type ReadBmcTimer = (node: NodeConfig, cancel: AbortSignal) => Promise<BmcTimer | string>;
 
 /** Uses the first fence device of the node whose driver can read the timer. */
@@ -25,23 +25,23 @@ export function bmcTimerReader(ports: AgentPorts): ReadBmcTimer {
       if (readWatchdog !== undefined) return readWatchdog(ports, device, cancel);
     }
     const capable = BUILT_IN.filter(({ readWatchdog }) => readWatchdog !== undefined);
-    return `only ${capable.map(({ agent }) => agent).join(' or ')} reads it`;
+    return `only ${capable.map(({ agent }) => agent).join(' or ')} can read the timer`;
   };
 }
 
 export interface PeerSilence {
-  /** When its last heartbeat came, ms ago. */
+  /** The age of the peer's last heartbeat. */
   readonly silentFor: Millis;
-  /** How long it can have known of the loss, at most; negative while it can't know yet. */
+  /** The longest time since the peer could have detected the loss; negative if it cannot have detected it yet. */
   readonly knowsFor: Millis;
 }
 
 export type TimerVerdict =
-  /** The peer shoots nobody. */
+  /** The peer is not fencing. */
   | { readonly kind: 'unfed'; readonly unfedFor: Millis }
-  /** A later reading may tell. */
+  /** A later reading may be conclusive. */
   | { readonly kind: 'open'; readonly wait: Millis }
-  /** The peer may be shooting, or the timer can't be believed. */
+  /** The peer may be fencing, or the timer is implausible. */
   | { readonly kind: 'no-proof' };
 
 type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime'>;
@@ -50,10 +50,10 @@ type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime'>;
 const TICK: Millis = 100;
 /** Some BMCs count down in whole seconds. */
 const COARSE_TICK: Millis = 1_000;
-/** Share of a BMC's time that has passed for sure: its clock may be fast. */
+/** The fraction of the BMC's elapsed time that has certainly passed, because its clock may run fast. */
 const SURE_SHARE = 0.9;
 
-/** Time between two feedings after which a node counts as one that stood still. It feeds each keepalive. */
+/** The gap between feeds after which a node is treated as stalled. It normally feeds once per keepalive. */
 export function unfedLimit({ keepalive, deadtime }: Timing): Millis {
   return Math.max(deadtime / 2, 2 * keepalive);
 }
@@ -63,7 +63,7 @@ export function judgeTimer(timer: BmcTimer, peer: PeerSilence, timing: Timing): 
   const tick = shown % COARSE_TICK === 0 ? COARSE_TICK : TICK;
   const sure = (shown - tick) * SURE_SHARE;
   const limit = unfedLimit(timing);
-  // A daemon that sends heartbeats feeds, too: a timer that says otherwise is stuck, or is another host's.
+  // A daemon that sends heartbeats also feeds, so a timer that shows otherwise is stuck or belongs to another host.
   const isCredible = shown >= 0 && timer.remainingMs > 0 && sure <= peer.silentFor + limit;
   if (!isCredible || shown + tick < peer.knowsFor) return { kind: 'no-proof' };
   if (sure >= limit && sure > peer.knowsFor) return { kind: 'unfed', unfedFor: shown };

@@ -1,6 +1,6 @@
 /**
- * Decides whether a target that is heard again while it is to be fenced may be let in: all that was sent to its devices
- * must verifiably be over, as a late `off` would hit a member.
+ * Decides whether a target whose heartbeats resume during a fence may be admitted. Every command sent to its devices
+ * must verifiably have completed, because a late `off` would power off a member.
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import type { Comeback } from '#src/fencing/fence-types.ts';
@@ -10,21 +10,21 @@ import { type AttemptPorts, readAll, signOfLife } from '#src/fencing/readings.ts
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface ComebackWatch {
-  /** Resolves when the target could be a member again; never without `comeback`. */
+  /** Resolves when the target could rejoin. Never resolves without `comeback`. */
   returned(comeback: Comeback | undefined, cancel: AbortSignal): Promise<void>;
-  /** Notes when the agents of a shot have ended. */
+  /** Records when the agents of a power-off command have exited. */
   noteShots<T>(shots: Promise<T>): Promise<T>;
   /**
-   * Waits until even a slow device has carried out the last shot, then reads the power. Returns the reading in words;
-   * undefined when it reads off. A device that can't be read, or not be believed, does not keep out a target that is
-   * heard.
+   * Waits until even a slow device has executed the last command, then reads the power. Returns a description of the
+   * reading, or undefined if the target is off. An unreadable or untrusted device does not exclude a target that sends
+   * heartbeats.
    */
   settle(methods: readonly FenceMethod[], cancel: AbortSignal): Promise<string | undefined>;
-  /** Resolves when the target is gone again, or its time to come in is over. */
+  /** Resolves when the target disappears again, or its time to rejoin expires. */
   letIn(comeback: Comeback | undefined, cancel: AbortSignal): Promise<void>;
 }
 
-const LOOK_EVERY: Millis = 500;
+const POLL_INTERVAL: Millis = 500;
 
 export function createComebackWatch(
   ports: AttemptPorts,
@@ -32,23 +32,23 @@ export function createComebackWatch(
   resumed: boolean,
 ): ComebackWatch {
   const { clock } = ports;
-  // Shots of an earlier view were fired at an unknown time: at the latest now, as their agents are gone.
-  let lastShot: Millis = resumed ? clock.now() : -Infinity;
+  // Commands from an earlier view were sent at an unknown time, but no later than now, because their agents are gone.
+  let lastCommandAt: Millis = resumed ? clock.now() : -Infinity;
 
   return {
     async returned(comeback, cancel) {
       if (comeback === undefined) return new Promise(() => {});
-      while (!comeback.returned() && !cancel.aborted) await pause(clock, LOOK_EVERY, cancel);
+      while (!comeback.returned() && !cancel.aborted) await pause(clock, POLL_INTERVAL, cancel);
     },
     async noteShots(shots) {
       try {
         return await shots;
       } finally {
-        lastShot = clock.now();
+        lastCommandAt = clock.now();
       }
     },
     async settle(methods, cancel) {
-      await pause(clock, Math.max(lastShot + landingTime(methods) - clock.now(), 0), cancel);
+      await pause(clock, Math.max(lastCommandAt + landingTime(methods) - clock.now(), 0), cancel);
       for (const method of methods) {
         const planned = await plan(method);
         if (planned.kind === 'unusable') continue;
@@ -58,12 +58,12 @@ export function createComebackWatch(
           return undefined;
         if (reading.kind === 'on') return `status of ${reading.device} reads on`;
       }
-      return 'no device of it can be read';
+      return 'none of its fence devices can be read';
     },
     async letIn(comeback, cancel) {
       const end = clock.now() + (comeback?.patience ?? 0);
       while (comeback?.returned() === true && clock.now() < end && !cancel.aborted)
-        await pause(clock, LOOK_EVERY, cancel);
+        await pause(clock, POLL_INTERVAL, cancel);
     },
   };
 }

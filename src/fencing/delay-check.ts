@@ -1,4 +1,4 @@
-/** Checks whether a configured `fence_delay` keeps two nodes from shooting each other: for `picket check`. Pure. */
+/** Verifies for `picket check` that a configured `fence_delay` prevents two nodes from fencing each other. */
 import { formatDuration } from '#src/config/duration.ts';
 import type { FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -6,7 +6,7 @@ import type { Problems } from '#src/config/problems.ts';
 import { longestPowerWait } from '#src/fencing/power-times.ts';
 import { safeDelays } from '#src/fencing/race.ts';
 
-/** Reports nothing where there can be no race: more or fewer than two nodes, or a witness. */
+/** A fence race is only possible with exactly two nodes and no witness. */
 export function checkFenceDelay(
   { fencing, heartbeat, quorum, nodes }: ClusterConfig,
   { fenceDaemon }: FencePlaces,
@@ -26,8 +26,8 @@ export function checkFenceDelay(
   const given = fenceDelay === 0 ? '0' : formatDuration(fenceDelay);
   problems.warning(
     { at, path: fenceDaemon.path },
-    `fence_delay="${given}": when the nodes lose each other, both may shoot and both be off: that is less than ` +
-      `two keepalives and a power of which nobody knows how fast it goes, ${formatDuration(least)}`,
-    `"auto" waits ${formatDuration(auto)}, and less once a fence has shown how fast it goes`,
+    `fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum ` +
+      `is ${formatDuration(least)} (two keepalives plus the assumed power-off time)`,
+    `"auto" waits ${formatDuration(auto)}, and less once a fence has measured the power-off time`,
   );
 }

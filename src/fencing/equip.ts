@@ -17,21 +17,21 @@ export interface Equipment {
   readonly request: FenceRequest;
   readonly attempt: AttemptPorts;
   readonly catalog: AgentCatalog;
-  /** Remembers a piece of work until it has really ended. */
+  /** Tracks a promise until it settles. */
   readonly track: <T>(work: Promise<T>) => Promise<T>;
 }
 
-const LOOK_AGAIN: Millis = 2_000;
+const PRECHECK_INTERVAL: Millis = 2_000;
 
 interface Job extends Equipment {
   readonly plan: (method: FenceMethod) => Promise<MethodPlan | UnusableMethod>;
   readonly watching: ReturnType<typeof createComebackWatch>;
 }
 
-/** Each job, by the system of its actor. All share one machine: making one, and its first steps, would delay the shot. */
+/** Jobs by actor system. All jobs share one machine, because creating and warming up another would delay the fence. */
 const jobs = new WeakMap<object, Job>();
 
-/** The actor of a fence job, not yet started. */
+/** Creates the actor of a fence job without starting it. */
 export function equippedActor(equipment: Equipment): Actor<typeof fenceMachine> {
   const { request, attempt, catalog } = equipment;
   const plan: Job['plan'] = (method) => planWith(catalog, request, method);
@@ -43,7 +43,7 @@ export function equippedActor(equipment: Equipment): Actor<typeof fenceMachine> 
 
 function jobOf({ system }: { readonly system: object }): Job {
   const job = jobs.get(system);
-  if (job === undefined) throw new Error('this actor is no fence job');
+  if (job === undefined) throw new Error('this actor is not a fence job');
   return job;
 }
 
@@ -69,7 +69,7 @@ const machine = fenceMachine.provide({
     settle: actorOf(({ watching, track }, { methods }, cancel) => track(watching.settle(methods, cancel))),
     letIn: actorOf(({ watching }, { comeback }, cancel) => watching.letIn(comeback, cancel)),
     look: actorOf(({ attempt, plan, track }, request, cancel) =>
-      track(lookWhileWaiting(request, attempt, () => Promise.all(request.methods.map(plan)), cancel)),
+      track(precheckDuringDelay(request, attempt, () => Promise.all(request.methods.map(plan)), cancel)),
     ),
     shortcut: actorOf(({ track }, request, cancel) =>
       track(request.shortcut?.(cancel) ?? Promise.resolve(undefined)),
@@ -115,8 +115,8 @@ const machine = fenceMachine.provide({
   },
 });
 
-/** Repeats the precheck during the delay: in a race the target may lose its power, or its device answer, only later. */
-async function lookWhileWaiting(
+/** Repeats the precheck during the delay, because the target may lose power, or its device respond, only later. */
+async function precheckDuringDelay(
   { precheck }: FenceRequest,
   attempt: AttemptPorts,
   plan: () => Promise<readonly (MethodPlan | UnusableMethod)[]>,
@@ -125,7 +125,7 @@ async function lookWhileWaiting(
   for (;;) {
     const found = await look(attempt, await plan(), cancel);
     if (found.kind === 'found' || precheck === 'first' || cancel.aborted) return found;
-    await pause(attempt.clock, LOOK_AGAIN, cancel);
+    await pause(attempt.clock, PRECHECK_INTERVAL, cancel);
   }
 }
 
@@ -135,14 +135,18 @@ async function askForHelp(
   { request, methods }: FenceContext,
   cancel: AbortSignal,
 ): Promise<HelpAnswer> {
-  const nobody = { kind: 'failed', device: '', reason: 'there is nobody else to ask' } as const;
+  const noHelper = { kind: 'failed', device: '', reason: 'no other member is available' } as const;
   // A member that has missed the outage of a device would accept the reading that this node has just refused.
   const settling = methods
     .flatMap(({ devices }) => devices)
     .find((device) => attempt.trust(device) === 'settling');
   if (settling !== undefined)
-    return { kind: 'failed', device: settling.name, reason: 'no other member is asked until then' };
-  const answer = (await request.help?.fence(cancel)) ?? nobody;
+    return {
+      kind: 'failed',
+      device: settling.name,
+      reason: 'other members are not asked until the reading is stable',
+    };
+  const answer = (await request.help?.fence(cancel)) ?? noHelper;
   if (answer.kind === 'failed') return answer;
   const method = methods.find(({ name }) => name === answer.confirmation.method);
   const planned = method === undefined ? undefined : await plan(method);
@@ -181,12 +185,12 @@ export async function planWith(
 
 function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProgress {
   const { name } = context.request.target;
-  const nothing = `no fence method is configured for ${name}; make sure that it is off, then: picket confirm-down ${name}`;
+  const noMethod = `no fence method is configured for ${name}; verify that it is powered off, then run picket confirm-down ${name}`;
   return {
     type: 'attempt-failed',
     method: context.methods[context.index]?.name ?? '',
     device: context.failure?.device ?? '',
-    reason: context.methods.length === 0 ? nothing : (context.failure?.reason ?? ''),
+    reason: context.methods.length === 0 ? noMethod : (context.failure?.reason ?? ''),
     unreachable: context.failure?.unreachable === true,
     round: context.round,
     retryAt,

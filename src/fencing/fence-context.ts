@@ -1,4 +1,4 @@
-/** Context of the fence machine: what a fence job remembers, and how the answers of its actors are read. Pure. */
+/** The context of the fence machine, and the functions that interpret the results of its actors. */
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Look, Proof, Shots } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
@@ -6,7 +6,7 @@ import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface Failure {
-  /** '' when it is not about one device. */
+  /** Empty if the failure does not concern a single device. */
   readonly device: string;
   readonly reason: string;
   readonly unreachable?: true;
@@ -15,12 +15,12 @@ export interface Failure {
 export interface FenceContext {
   readonly request: FenceRequest;
   readonly methods: readonly FenceMethod[];
-  /** New methods, which wait until the running attempt has failed. */
+  /** New methods, which apply once the current attempt has failed. */
   readonly replacement: readonly FenceMethod[] | undefined;
   readonly round: number;
-  /** Rounds that failed since the methods last changed. */
+  /** The number of failed rounds since the methods last changed. */
   readonly fruitless: number;
-  /** Index in `methods` of the method being tried. */
+  /** The index of the current method in `methods`. */
   readonly index: number;
   readonly attempts: number;
   readonly plan: MethodPlan | undefined;
@@ -29,13 +29,13 @@ export interface FenceContext {
   /** Another member that has confirmed the target off. */
   readonly helped: Helped | undefined;
   readonly failure: Failure | undefined;
-  /** The target has had its time to come in since the last attempt, and did not: it is shot although it is heard. */
+  /** The target did not rejoin in the time allowed since the last attempt, so it is fenced despite its heartbeats. */
   readonly tolerated: boolean;
-  /** Whether the target has been told to power on, or nothing was to do. */
+  /** Whether the power-on command was accepted or was not needed. */
   readonly poweredOn: boolean;
 }
 
-/** Any answer of the machine's actors. */
+/** Any result of the machine's actors. */
 type Answer = Look | MethodPlan | UnusableMethod | Shots | Proof | AttemptFailure | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
@@ -60,7 +60,7 @@ export function initialContext(request: FenceRequest): FenceContext {
   };
 }
 
-/** The pause after so many failed rounds: 1 s, doubling up to 60 s. */
+/** Returns the delay after a number of failed rounds, which starts at 1 s and doubles up to 60 s. */
 export function backOff(fruitless: number): Millis {
   return Math.min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** Math.max(0, Math.min(fruitless, 30) - 1));
 }
@@ -69,7 +69,7 @@ export function currentMethod(context: FenceContext): FenceMethod {
   return context.methods[context.index] ?? { name: '', devices: [] };
 }
 
-/** xstate's done and error events are not among the machine's own. */
+/** xstate's done and error events are not part of the machine's event type. */
 export function outputOf(event: unknown): Answer | undefined {
   return (event as { readonly output?: Answer }).output;
 }
@@ -78,7 +78,7 @@ export function errorOf(event: unknown): unknown {
   return (event as { readonly error?: unknown }).error;
 }
 
-/** Whether an answer is a success, which leads to the next step; undefined (an actor that broke) is none. */
+/** Whether a result is a success that leads to the next step. Undefined means that the actor threw an error. */
 export function leadsOn(answer: Answer | undefined): boolean {
   switch (answer?.kind) {
     case 'found':
@@ -95,7 +95,7 @@ export function leadsOn(answer: Answer | undefined): boolean {
   }
 }
 
-/** Part of an answer that the context keeps. */
+/** Returns the part of a result that the context stores. */
 export function kept(
   answer: Answer | undefined,
 ): Partial<Pick<FenceContext, 'plan' | 'shots' | 'proof' | 'helped'>> {
@@ -126,7 +126,7 @@ export function failureOf(answer: Answer | undefined, error: unknown): Failure {
   return { device: '', reason: `internal error: ${error instanceof Error ? error.message : String(error)}` };
 }
 
-/** Whether powering on has something to do. A target that was found off stays off, unless a reboot was asked for. */
+/** Whether a power-on is needed. A target that was found off stays off, unless a reboot was requested. */
 export function restores(context: FenceContext): boolean {
   if (context.helped !== undefined) return context.helped.confirmation.powerOn;
   const { action, resumed } = context.request;
@@ -134,24 +134,24 @@ export function restores(context: FenceContext): boolean {
   return wanted && (context.plan?.on.length ?? 0) > 0;
 }
 
-/** Builds the `confirmed` report; throws if the machine let an unproven target through, which must not be reported. */
+/** Builds the `confirmed` report. Throws without a proof, because an unconfirmed target must never be reported off. */
 export function confirmation(context: FenceContext): FenceProgress {
   const { proof, plan, shots, helped } = context;
   if (helped !== undefined) return { type: 'confirmed', helper: helped, ...helped.confirmation };
   if (proof === undefined || plan === undefined) throw new Error('confirmed without a proof');
-  const { kind: _, agentMs, ...words } = proof;
+  const { kind: _, agentMs, ...details } = proof;
   return {
     type: 'confirmed',
     method: plan.method,
-    ...words,
+    ...details,
     powerOn: restores(context),
     agentMs: agentMs + (shots?.agentMs ?? 0),
     shotMs: shots?.shotMs ?? 0,
   };
 }
 
-/** Plan of the current method. Throws if there is none: the machine never gets there. */
+/** Returns the plan of the current method. The machine never calls this without one. */
 export function planned(context: FenceContext): MethodPlan {
-  if (context.plan === undefined) throw new Error('a method has to be planned before it is carried out');
+  if (context.plan === undefined) throw new Error('a method must be planned before it is executed');
   return context.plan;
 }

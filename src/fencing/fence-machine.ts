@@ -1,31 +1,34 @@
 /**
- * State machine of one fence job: it waits, tries method after method until one is proven, and never gives up. It only
- * decides; looking, shooting, verifying and reporting are actors and actions that equip.ts provides.
+ * The state machine of one fence job. It waits, then tries each method until one confirms the target off, and never
+ * gives up. It only makes decisions. equip.ts provides the actors and actions that contact devices and report progress.
  *
- * | state             | does                                  | leaves to                                               |
- * | ----------------- | ------------------------------------- | ------------------------------------------------------- |
- * | trying.waiting    | delay; beside it precheck, shortcut   | confirmed (off twice); waited (both over, or shortcut)  |
- * | trying.waited     | (passes through)                      | asking; ready                                           |
- * | trying.asking     | asks whether this node may shoot      | ready; heldBack                                         |
- * | trying.heldBack   | 3 s                                   | asking                                                  |
- * | trying.ready      | (passes through)                      | lettingIn, settling (it is heard again); announcing     |
- * | trying.announcing | all members learn of what follows     | planning; unannounced                                   |
- * | .. unannounced    | 1 s                                   | announcing                                              |
- * | trying.planning   | steps of the method                   | shooting; failed (the method can't fence)               |
- * | trying.shooting   | tells every device of the method      | verifying; failed                                       |
- * | trying.verifying  | status must read off twice            | confirmed; failed                                       |
- * | trying.failed     | (passes through)                      | settling; planning (next, replaced); helping; backingOff |
- * | trying.helping    | other members try, one after another  | confirmed; backingOff; planning (replaced methods)      |
- * | trying.backingOff | 1 s, doubling up to 60 s              | again (time, replaced methods); settling (heard again)  |
- * | .. again, nextAttempt | (pass through)                        | settling (heard again); announcing of the first method  |
- * | trying.settling   | the last shot's time, then a status   | lettingIn; announcing (it reads off, or is gone again)  |
- * | trying.lettingIn  | nothing: the views may merge          | asking or announcing (it is gone again, or time)        |
- * | confirmed         | rests until the fence is recorded     | poweringOn or done (power-on); done (cancel)            |
- * | poweringOn        | tells the devices to power on         | done                                                    |
- * | done, cancelled   | final                                 |                                                         |
+ * | state (in trying)  | activity                              | next state                                            |
+ * | ------------------ | ------------------------------------- | ----------------------------------------------------- |
+ * | waiting            | delay, precheck and shortcut          | confirmed (off twice); waited (finished, or shortcut) |
+ * | waited             | (transient)                           | asking; ready                                         |
+ * | asking             | checks whether this node may fence    | ready; heldBack                                       |
+ * | heldBack           | waits 3 s                             | asking                                                |
+ * | ready              | (transient)                           | lettingIn or settling (target is back); announcing    |
+ * | announcing         | notifies all members                  | planning; unannounced                                 |
+ * | unannounced        | waits 1 s                             | announcing                                            |
+ * | planning           | plans the steps of the method         | shooting; failed (the method is unusable)             |
+ * | shooting           | sends the power-off commands          | verifying; failed                                     |
+ * | verifying          | polls until status reads off twice    | confirmed; failed                                     |
+ * | failed             | (transient)                           | settling; planning (next method); helping; backingOff |
+ * | helping            | other members try, one at a time      | confirmed; backingOff; planning (new methods)         |
+ * | backingOff         | waits 1 s, doubling up to 60 s        | again (timeout, or new methods); settling (back)      |
+ * | again, nextAttempt | (transient)                           | settling (target is back); announcing (first method)  |
+ * | settling           | waits out the last command, and reads | lettingIn; announcing (target is off or gone again)   |
+ * | lettingIn          | waits for the views to merge          | asking or announcing (gone again, or timeout)         |
  *
- * `cancel` leads from anywhere in trying to cancelled; leaving a state aborts the actor that runs in it.
- * `replace-methods` is noted anywhere in trying. Every other event is ignored.
+ * | state              | activity                              | next state                                            |
+ * | ------------------ | ------------------------------------- | ----------------------------------------------------- |
+ * | confirmed          | waits until the fence is recorded     | poweringOn or done (power-on); done (cancel)          |
+ * | poweringOn         | sends the power-on commands           | done                                                  |
+ * | done, cancelled    | (final)                               |                                                       |
+ *
+ * Every state in `trying` handles `cancel` and records `replace-methods`. All other events are ignored there. Leaving a
+ * state aborts its actor.
  */
 import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
@@ -53,17 +56,17 @@ export type FenceEvent =
   | { readonly type: 'power-on' }
   | { readonly type: 'replace-methods'; readonly methods: readonly FenceMethod[] };
 
-/** Longest precheck before the first shot, as a shot tells as much. It may use the whole delay. */
-const LOOK_LIMIT: Millis = 5_000;
+/** The precheck is short because a power-off command reveals just as much. It may also use the whole delay. */
+const PRECHECK_LIMIT: Millis = 5_000;
 const ASK_AGAIN: Millis = 3_000;
-/** Power reading of a target that is heard again, in words; undefined when it reads off. */
+/** The power reading of a target whose heartbeats have resumed; undefined if it reads off. */
 type Settled = string | undefined;
 
-const NOTHING_SENT = 'nothing was sent to its devices';
+const NOTHING_SENT = 'no command was sent to its fence devices';
 const ANNOUNCE_AGAIN: Millis = 1_000;
 
 function notProvided(): Promise<never> {
-  return Promise.reject(new Error('this actor has to be provided'));
+  return Promise.reject(new Error('this actor must be provided'));
 }
 
 export const fenceMachine = setup({
@@ -92,13 +95,16 @@ export const fenceMachine = setup({
     reportWait: (_, _request: FenceRequest): void => {},
     reportSkipped: (_, _why: string): void => {},
     reportHeldBack: (_, _why: string): void => {},
-    /** `wait` ms before the next try; null when the next method follows at once. */
+    /** `wait` is the delay before the next attempt, or null if the next method follows immediately. */
     reportFailure: (
       _,
       _failure: { readonly context: FenceContext; readonly wait: Millis | null },
     ): void => {},
-    reportLettingIn: (_, _words: { readonly request: FenceRequest; readonly reading: string }): void => {},
-    /** The other members could not fence it either; `wait` ms before the next round. */
+    reportLettingIn: (
+      _,
+      _admission: { readonly request: FenceRequest; readonly reading: string },
+    ): void => {},
+    /** The other members also failed to fence the target. `wait` is the delay before the next round. */
     reportUnhelped: (_, _failure: { readonly context: FenceContext; readonly wait: Millis }): void => {},
     keep: assign(({ event }) => kept(outputOf(event))),
     noteFailure: assign({
@@ -141,7 +147,7 @@ export const fenceMachine = setup({
   delays: {
     delay: ({ context }) => context.request.delay,
     lookLimit: ({ context: { request } }) =>
-      request.precheck === 'first' ? Math.max(LOOK_LIMIT, request.delay) : request.delay,
+      request.precheck === 'first' ? Math.max(PRECHECK_LIMIT, request.delay) : request.delay,
     backOff: ({ context }) => backOff(context.fruitless),
   },
 }).createMachine({
@@ -379,8 +385,7 @@ export const fenceMachine = setup({
           invoke: {
             src: 'letIn',
             input: ({ context }) => context.request,
-            // In a race the turns count from when the target was last heard: ask for permission again, which waits for
-            // one.
+            // In a fence race, turns are measured from the target's last heartbeat, so this node must wait for a new one.
             onDone: [
               { guard: 'permissionNeeded', target: 'asking', actions: 'nextRound' },
               { target: 'nextAttempt' },

@@ -1,55 +1,55 @@
-/** Requests to the fencer, and the progress that it reports. The owner of a job is the coordinator of a view. */
+/** Fence requests and progress reports. A job belongs to the coordinator of a view. */
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** `configured`: what each device line of cluster.xml says. */
+/** `configured` uses the action of each device in cluster.xml. */
 export type FenceWish = 'configured' | 'off' | 'reboot';
 
 export interface FenceRequest {
   readonly id: string;
   readonly target: { readonly id: number; readonly name: string };
-  /** Methods, tried in this order, round after round. */
+  /** The methods, which every round tries in this order. */
   readonly methods: readonly FenceMethod[];
-  /** Whether a device has said "off" while the target was alive; see PlannedShot. */
+  /** Whether a device has reported "off" while the target was alive. See PlannedShot. */
   readonly doubted?: (device: FenceDevice) => boolean;
-  /** Absent where nothing but the devices can be observed. */
+  /** Absent if only the devices can be observed. */
   readonly liveness?: Liveness;
   readonly action: FenceWish;
-  /** Delay before the first shot (two-node race, post_fail_delay ...). */
+  /** The delay before the first attempt, for example for the fence race or post_fail_delay. */
   readonly delay: Millis;
-  /** Reason of the delay, in words. */
+  /** The reason for the delay. */
   readonly delayWhy: string;
-  /** Runs during the delay, and may end it: resolves with why the rest is needless, or undefined. Must not reject. */
+  /** Runs during the delay. Resolves with a reason to skip the rest of it, or with undefined. Must not reject. */
   readonly shortcut?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
-   * Whether to read the power before the first shot: a target that reads off twice, a second apart, needs none.
-   * `meanwhile`: as long as the delay lasts, without making the shot late, as the other side of a race counts on that;
-   * `first`: for 5 s or the delay, whichever is longer.
+   * Whether to read the power first. A target that reads off twice, a second apart, needs no power-off command.
+   * `meanwhile` reads only during the delay, because the peer in a fence race relies on the command being on time.
+   * `first` reads for 5 s or the delay, whichever is longer.
    */
   readonly precheck: 'none' | 'meanwhile' | 'first';
   /**
-   * Asked after the delay, before the first shot: why this node must not shoot, or undefined. While there is a reason,
-   * it is asked again every few seconds. Must not reject.
+   * Called between the delay and the first attempt. Returns a reason why this node must not fence, or undefined. It is
+   * called again every few seconds while there is a reason. Must not reject.
    */
   readonly permit?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
-   * Awaited before each first shot of a round: true when all members know that shots are under way. False when that
-   * could not be: nothing is shot then, and it is asked again after a pause. Must not reject.
+   * Awaited at the start of each round. Resolves with true once all members have been notified of the fence. After
+   * false, no command is sent, and the call is retried after a delay. Must not reject.
    */
   readonly announce?: () => Promise<boolean>;
-  /** How a target that is heard again is let in; absent where it must be fenced all the same. */
+  /** How to admit a target whose heartbeats resume; absent if it must be fenced regardless. */
   readonly comeback?: Comeback;
-  /** A shot of an earlier view may have switched the target off: it gets power again, as after a shot of this job. */
+  /** An earlier view may have powered the target off, so it is powered on as if this job had done so. */
   readonly resumed?: boolean;
-  /** Other members that may try when all methods have failed from here; absent when there are none. */
+  /** The other members, if any, which may try after all methods have failed from this node. */
   readonly help?: FenceHelp;
 }
 
 /** Evidence that the target is alive, which voids a power device's report that it is off. */
 export interface Liveness {
   /**
-   * Called after `devices` have reported "off". Resolves with what the target does from now on that shows it to be
-   * alive, such as `it answers ping at 10.0.0.2`, or with undefined. Settles within seconds; must not reject.
+   * Called after `devices` have reported "off". Resolves with any new sign of life, such as a reply to ping, or with
+   * undefined. Settles within seconds, and must not reject.
    */
   check(devices: readonly FenceDevice[], cancel: AbortSignal): Promise<string | undefined>;
   /** Called when the target has outlived a power-off that `devices` report as done. */
@@ -57,28 +57,28 @@ export interface Liveness {
 }
 
 /**
- * A target that could be a member again is not shot: before the first shot at once, later when all attempts have
- * verifiably ended: their agents are gone, the device has had its time, and status does not read off.
+ * A target that could rejoin is not fenced. Before the first command, this applies immediately. Later, all attempts
+ * must verifiably have ended: their agents have exited, the device has had time to act, and status does not read off.
  */
 export interface Comeback {
-  /** Whether the target could be a member of the next view, if this job let it. */
+  /** Whether the target could be a member of the next view if this job allowed it. */
   readonly returned: () => boolean;
-  /** How long the shots wait for the target to come in, ms. */
+  /** How long the job waits for the target to rejoin. */
   readonly patience: Millis;
 }
 
-/** The other members of the view: a device may be reachable from some nodes only. */
+/** The other members of the view, because a device may be reachable from only some nodes. */
 export interface FenceHelp {
-  /** Asks the members one after the other, each to try all methods once, until one confirms. Must not reject. */
+  /** Asks one member at a time to try all methods once, until one confirms the fence. Must not reject. */
   fence(cancel: AbortSignal): Promise<HelpAnswer>;
-  /** Powers on, the second half of a reboot, from the node that confirmed. Returns why that failed. Must not reject. */
+  /** Completes a reboot from the member that confirmed the fence. Returns the reason for a failure. Must not reject. */
   powerOn(helped: Helped, cancel: AbortSignal): Promise<string | undefined>;
 }
 
 /** Another member has confirmed the target off. */
 export interface Helped {
   readonly kind: 'helped';
-  /** Id and name of that member. */
+  /** The id and name of that member. */
   readonly by: number;
   readonly name: string;
   readonly confirmation: Confirmation;
@@ -88,14 +88,14 @@ export type HelpAnswer =
   | Helped
   | { readonly kind: 'failed'; readonly device: string; readonly reason: string };
 
-/** `until` and `retryAt` are wall-clock ms, for showing. No field ever holds a secret. */
+/** `until` and `retryAt` are in wall-clock ms, for display. No field ever contains a secret. */
 export type FenceProgress =
   | { readonly type: 'waiting'; readonly until: Millis; readonly why: string }
   /** `shortcut` has ended the delay. */
   | { readonly type: 'delay-skipped'; readonly why: string }
-  /** `permit` gave a reason: no shot for now. */
+  /** `permit` currently forbids the fence. */
   | { readonly type: 'held-back'; readonly why: string }
-  /** The target is heard again, and not shot before `until`. `reading`: what its devices say of its power, in words. */
+  /** The target's heartbeats have resumed, so it is not fenced before `until`. `reading` describes its power state. */
   | { readonly type: 'letting-in'; readonly until: Millis; readonly reading: string }
   /** Reported just before each command that changes power. */
   | {
@@ -113,10 +113,10 @@ export type FenceProgress =
       readonly unreachable: boolean;
       /** 1 for the first pass through the methods. */
       readonly round: number;
-      /** Null: the next method follows at once. */
+      /** Null if the next method follows immediately. */
       readonly retryAt: Millis | null;
     }
-  /** The other members were asked, and could not fence it either. */
+  /** The other members also failed to fence the target. */
   | {
       readonly type: 'unhelped';
       readonly reason: string;
@@ -128,7 +128,7 @@ export type FenceProgress =
       readonly method: string;
       readonly agentMs: Millis;
     }
-  /** A warning only: the target is fenced all the same. */
+  /** This is only a warning, because the target is still fenced. */
   | {
       readonly type: 'power-on-failed';
       readonly method: string;
@@ -140,19 +140,19 @@ export type FenceProgress =
 /** Why the target is recorded as off. */
 export interface Confirmation {
   readonly method: string;
-  /** In words: "status read off twice" ... */
+  /** A description such as "status read off twice". */
   readonly evidence: string;
-  /** False when no device of the method can tell the power, so that an agent's success is all there is. */
+  /** False if no device of the method can read the power, so that the agent's success is the only evidence. */
   readonly verified: boolean;
-  /** No shot was needed. */
+  /** No power-off command was needed. */
   readonly alreadyOff: boolean;
-  /** Whether `powerOn` has something to do. */
+  /** Whether a power-on is needed. */
   readonly powerOn: boolean;
-  /** Time spent in fence agents, in the successful attempt. */
+  /** The time that the successful attempt spent in fence agents. */
   readonly agentMs: Millis;
-  /** Part of `agentMs` that went into commands that change power. */
+  /** The part of `agentMs` spent on power commands. */
   readonly shotMs: Millis;
-  /** Time after the last reading in which the target was checked for signs of life. */
+  /** The time spent checking the target for signs of life after the last reading. */
   readonly checkMs?: Millis;
 }
 
@@ -171,33 +171,33 @@ export interface FenceJobState {
     | 'cancelled';
   /** Wall-clock ms. */
   readonly since: Millis;
-  /** Wall-clock ms when this step ends by itself, if that is known. */
+  /** When this step ends automatically, in wall-clock ms, if known. */
   readonly until: Millis | null;
   readonly round: number;
-  /** Methods tried so far. */
+  /** The number of attempts so far. */
   readonly attempts: number;
-  /** The method in use, or that confirmed. */
+  /** The current method, or the one that confirmed the fence. */
   readonly method: string;
-  /** Error of the last failed attempt, in words; '' if none failed. */
+  /** The error of the last failed attempt; empty if none has failed. */
   readonly lastError: string;
 }
 
 export interface FenceJob {
   readonly state: FenceJobState;
   /**
-   * Stops trying. Resolves when no fence agent of this job runs any more; no `confirmed` is reported after the call.
-   * What an interrupted agent did to the target is unknown. Nothing happens to a job that is over.
+   * Cancels the job, and resolves when all its fence agents have exited. No `confirmed` is reported after the call. The
+   * effect of an interrupted agent is unknown. Does nothing if the job has finished.
    */
   cancel(): Promise<void>;
   /**
    * Replaces the methods after a reload of cluster.xml. The next round uses them and begins as soon as the running
-   * attempt has failed; a pause between rounds ends at once.
+   * attempt has failed. A delay between rounds ends immediately.
    */
   replaceMethods(methods: readonly FenceMethod[]): void;
   /**
-   * Powers on, as the second half of a reboot; to be called once the fence has been recorded. Resolves when it is over,
-   * true when the target has been told to power on (or nothing was to do). Never rejects. False when the fence isn't
-   * confirmed.
+   * Completes a reboot by powering the target on. Call this after the fence has been recorded. Resolves with true if
+   * the power-on command was accepted or not needed, and with false if it failed or the fence is not confirmed. Never
+   * rejects.
    */
   powerOn(): Promise<boolean>;
 }

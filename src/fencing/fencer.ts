@@ -1,4 +1,4 @@
-/** Carries out one fence: runs the machine on the real ports, tells an observer, knows when no agent runs any more. */
+/** Executes one fence job: runs the machine on the real ports, notifies an observer and tracks the running agents. */
 import { type SnapshotFrom, toPromise } from 'xstate';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
@@ -9,13 +9,13 @@ import type { FenceJob, FenceJobState, FenceProgress, FenceRequest } from './fen
 import { attemptPorts } from './readings.ts';
 
 export interface FencerPorts extends AgentPorts {
-  /** The daemon's catalog: with it a failover asks no agent for its metadata. */
+  /** The daemon's catalog, which saves a failover from querying the agents' metadata. */
   readonly catalog?: AgentCatalog;
 }
 
 /**
- * Starts a fence job, which goes on until the target is confirmed off or the job is cancelled. The observer is called
- * synchronously, in order, also before this returns; an observer that throws is logged and otherwise ignored.
+ * Starts a fence job, which runs until the target is confirmed off or the job is canceled. The observer is called
+ * synchronously and in order, possibly before this function returns. Its exceptions are logged and otherwise ignored.
  */
 export function startFence(
   request: FenceRequest,
@@ -38,12 +38,12 @@ export function startFence(
       shown.lastError = progress.reason;
     }
     const { type, ...fields } = progress;
-    // For developers: administrators read the events that the observer makes of it.
+    // This log line is for developers. Operators read the events that the observer creates.
     log.debug(fields, `fence: ${type}`);
     try {
       observer(progress);
     } catch (error) {
-      log.error({ error: String(error), progress: progress.type }, 'the observer of a fence failed');
+      log.error({ error: String(error), progress: progress.type }, 'the fence observer failed');
     }
   };
   const work = tracker();
@@ -86,7 +86,7 @@ export function startFence(
   };
 }
 
-/** Knows when work has really ended: the machine forgets an actor at once, while its agent is still dying. */
+/** Tracks work until it settles, because the machine discards an actor while its agent may still be exiting. */
 function tracker(): {
   readonly track: <T>(work: Promise<T>) => Promise<T>;
   readonly over: () => Promise<void>;
@@ -105,7 +105,7 @@ function tracker(): {
   };
 }
 
-/** The step a job is in, for status. */
+/** Returns the job's current step, for the status. */
 export function stepOf(snapshot: SnapshotFrom<typeof fenceMachine>): FenceJobState['what'] {
   if (snapshot.matches('confirmed')) return 'confirmed';
   if (snapshot.matches('poweringOn')) return 'powering-on';

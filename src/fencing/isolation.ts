@@ -1,17 +1,16 @@
 /**
- * Finds out whether this node is the one that is cut off. One of two nodes asks that before its first shot: if it
- * reaches none of its ping targets, and no fence device of its peer either, it must not shoot. The answer can only
- * forbid a shot, never grant one.
+ * Detects whether this node is the isolated one. In a two-node cluster, a node must not fence its peer if it can reach
+ * neither a ping target nor one of the peer's fence devices. The result can only forbid a fence, never authorize one.
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { AGENT_PATH, type AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 
-/** `unknown`: this host can't ping. */
+/** `unknown` means that this host cannot run ping. */
 export type PingAnswer = 'answers' | 'silent' | 'unknown';
 
-/** ping itself waits 1 s for the answer. */
+/** ping itself waits 1 s for the reply. */
 const PING_LIMIT: Millis = 3_000;
 const PING_SECONDS = 1;
 
@@ -27,7 +26,7 @@ async function ping(commands: Commands, more: readonly string[], cancel?: AbortS
   switch (outcome.kind) {
     case 'exited':
       if (outcome.code === 0) return 'answers';
-      // Exit code 1: no reply. 2: anything else, such as an unreachable network; but a ping that is not permitted
+      // Exit code 1 means no reply, and 2 any other error, such as an unreachable network. A ping that was not permitted
       // proves nothing.
       return /not permitted|denied|privilege|usage|invalid|unrecognized/i.test(outcome.stderr)
         ? 'unknown'
@@ -44,12 +43,12 @@ async function ping(commands: Commands, more: readonly string[], cancel?: AbortS
 export interface IsolationInput {
   readonly ports: AgentPorts;
   readonly targets: readonly string[];
-  /** The node that would be shot. */
+  /** The node that would be fenced. */
   readonly node: string;
   readonly methods: readonly FenceMethod[];
 }
 
-/** Why this node seems to be the isolated one; undefined when it may shoot. Never rejects. */
+/** Returns why this node appears to be isolated, or undefined if it may fence. Never rejects. */
 export async function findIsolation(
   { ports, targets, node, methods }: IsolationInput,
   cancel: AbortSignal,
@@ -60,17 +59,16 @@ export async function findIsolation(
     [...devices.values()].map((device) => checkDevice(ports, device, node, cancel)),
   );
   if (checks.some(({ ok }) => ok)) return undefined;
-  const none =
-    devices.size === 0 ? `${node} has no fence device` : `nor does a fence device of ${node} answer`;
-  return `this node seems to be the isolated one: ${targets.join(', ')} can't be reached, ${none}`;
+  const none = devices.size === 0 ? `${node} has no fence device` : `no fence device of ${node} responds`;
+  return `this node appears to be isolated: it cannot reach ${targets.join(', ')}, and ${none}`;
 }
 
-/** How long `findIsolation` takes when nothing answers to ping and its devices take `deviceMs`. */
+/** Returns how long `findIsolation` takes if no ping target replies and the devices take `deviceMs`. */
 export function isolationMs(deviceMs: Millis): Millis {
   return PING_SECONDS * 1_000 + deviceMs;
 }
 
-/** Whether any target answers; settles with the first. A host that can't ping forbids nothing: that counts as yes. */
+/** Resolves with true at the first reply. Being unable to run ping must not forbid a fence, so it also yields true. */
 export async function anyReached(
   commands: Commands,
   targets: readonly string[],
@@ -83,7 +81,7 @@ export async function anyReached(
   return first !== undefined;
 }
 
-/** `at`: the target that answers first. `silent`: all were asked, and none answers. */
+/** `at` is the first target to reply. `silent` means that all targets were pinged and none replied. */
 export async function firstReached(
   commands: Commands,
   targets: readonly string[],
@@ -98,7 +96,7 @@ export async function firstReached(
   return { at, silent };
 }
 
-/** Settles with the first target that is found to fit, or when all are known not to. */
+/** Resolves with the first target that passes the test, or with undefined once all have failed it. */
 function firstOf(
   targets: readonly string[],
   fits: (target: string) => Promise<boolean>,

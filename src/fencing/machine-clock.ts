@@ -1,7 +1,7 @@
 /** The injected clock for xstate's actors. */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 
-/** Names as xstate's `clock` option demands them: both lead to the given clock, none to the timers of Node.js. */
+/** xstate's `clock` option requires these names. Both use the given clock, not the timers of Node.js. */
 export function machineClock(clock: Clock): {
   readonly setTimeout: (fn: () => void, delay: Millis) => Cancel;
   readonly clearTimeout: (cancel: Cancel | undefined) => void;

@@ -1,6 +1,6 @@
 /**
- * Tries every method of a node once, for the coordinator on another node, until the first is proven: one round of the
- * fence machine, without its delays, looks and pauses.
+ * Tries each fence method of a node once, on behalf of a remote coordinator, until one confirms the node off. This is
+ * one round of the fence machine without its delays and prechecks.
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -24,7 +24,7 @@ export type RoundResult =
 /** Calls that may take their whole timeout: a reading, the command, the last poll, and the reading that confirms it. */
 const CALLS_PER_DEVICE = 4;
 
-/** Longest time that `fenceOnce` can take, not counting agents that have to be killed. */
+/** Returns the longest time that `fenceOnce` can take, excluding the time needed to kill agents. */
 export function longestRound(methods: readonly FenceMethod[]): Millis {
   const one = ({ devices }: FenceMethod): Millis =>
     devices.reduce(
@@ -34,7 +34,7 @@ export function longestRound(methods: readonly FenceMethod[]): Millis {
   return methods.reduce((sum, method) => sum + one(method), 0);
 }
 
-/** Runs the round. Resolves when none of its agents runs any more; `cancel` ends it soon. Never rejects. */
+/** Runs the round, and resolves when all its agents have exited. `cancel` ends it early. Never rejects. */
 export async function fenceOnce(
   request: RoundRequest,
   ports: FencerPorts,
@@ -52,23 +52,27 @@ export async function fenceOnce(
       continue;
     }
     const shots = await shoot(attempt, plan, cancel);
-    const shot = shots.kind === 'shot' && !cancel.aborted;
-    const proof = shot ? await verify(attempt, plan, shots.readOff, cancel) : undefined;
+    const isSent = shots.kind === 'shot' && !cancel.aborted;
+    const proof = isSent ? await verify(attempt, plan, shots.readOff, cancel) : undefined;
     if (cancel.aborted) break;
     if (shots.kind === 'shot' && proof?.kind === 'proven') {
-      const { kind: _, agentMs, ...words } = proof;
+      const { kind: _, agentMs, ...details } = proof;
       const spent = { agentMs: agentMs + shots.agentMs, shotMs: shots.shotMs };
-      return { kind: 'proven', method: plan.method, ...words, ...spent, powerOn: plan.on.length > 0 };
+      return { kind: 'proven', method: plan.method, ...details, ...spent, powerOn: plan.on.length > 0 };
     }
     const failure = shots.kind === 'failed' ? shots : proof;
     if (failure?.kind === 'failed') failures.push(failure);
   }
-  if (cancel.aborted) return { kind: 'failed', device: '', reason: 'called off' };
+  if (cancel.aborted) return { kind: 'failed', device: '', reason: 'canceled' };
   const last = failures.at(-1);
-  return { kind: 'failed', device: last?.device ?? '', reason: last?.reason ?? 'it has no fence method' };
+  return {
+    kind: 'failed',
+    device: last?.device ?? '',
+    reason: last?.reason ?? 'the node has no fence method',
+  };
 }
 
-/** Tells the devices of a method to power on. Returns why not all of them did. Never rejects. */
+/** Powers on the devices of a method. Returns the reason if any of them fails. Never rejects. */
 export async function powerOnOnce(
   request: RoundRequest,
   method: string,
@@ -76,7 +80,7 @@ export async function powerOnOnce(
   cancel: AbortSignal,
 ): Promise<string | undefined> {
   const found = request.methods.find(({ name }) => name === method);
-  if (found === undefined) return `there is no method ${method} any more`;
+  if (found === undefined) return `fence method ${method} no longer exists`;
   const plan = await planWith(ports.catalog ?? createAgentCatalog(ports), request, found);
   if (plan.kind === 'unusable') return plan.reason;
   const reasons: string[] = [];
@@ -84,7 +88,7 @@ export async function powerOnOnce(
     if (progress.type === 'power-on-failed') reasons.push(`${progress.device}: ${progress.reason}`);
   };
   const all = await powerOn(portsFor(request, ports, observer), plan, cancel);
-  return all ? undefined : (reasons.at(-1) ?? 'called off');
+  return all ? undefined : (reasons.at(-1) ?? 'canceled');
 }
 
 function portsFor(

@@ -1,4 +1,4 @@
-/** Turns a `<method>` of a node into steps: what is turned off, how that is proven, what is turned on later. Pure. */
+/** Plans a `<method>`: which devices to power off, how to verify the result, and which devices to power on later. */
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
@@ -6,22 +6,22 @@ import type { FenceWish } from '#src/fencing/fence-types.ts';
 
 export interface PlannedShot {
   readonly device: FenceDevice;
-  /** `reboot` only for agents without `off`: the target comes back by itself, and no status can prove it was off. */
+  /** `reboot` is only for agents without `off`. The target restarts automatically, so status cannot confirm it off. */
   readonly command: 'off' | 'reboot';
-  /** Whether status can prove the target off. An agent without metadata is taken to know status, as the API demands. */
+  /** Whether status can confirm the target off. The API requires status, so it is assumed if there is no metadata. */
   readonly verifiable: boolean;
-  /** Whether "off" before any shot means that the node has no power: not so for storage and network fencing. */
+  /** Whether "off" in the precheck means that the node has no power. False for storage and network fencing. */
   readonly cutsPower: boolean;
   /** Set for storage, network and kdump agents, after whose fence the host may still respond. */
   readonly leavesHostUp?: true;
-  /** The device said "off" while the node was alive: it is believed only after it said "on", right before the shot. */
+  /** The device reported "off" while the node was alive, so it must report "on" right before the command. */
   readonly doubted?: true;
 }
 
 export interface MethodPlan {
   readonly kind: 'plan';
   readonly method: string;
-  /** Devices that cut the power, in this order; the target is fenced when each is proven off. At least one. */
+  /** The devices to power off, in order; at least one. The target is fenced when all are confirmed off. */
   readonly off: readonly PlannedShot[];
   /** Devices to power on after the fence has been recorded, in this order. */
   readonly on: readonly FenceDevice[];
@@ -34,7 +34,7 @@ export interface UnusableMethod {
   readonly reason: string;
 }
 
-/** Metadata of an agent; undefined if it gives none. */
+/** Returns an agent's metadata, or undefined if it provides none. */
 export type Abilities = (agent: string) => AgentMetadata | undefined;
 
 type Line = 'off' | 'on' | 'reboot';
@@ -51,10 +51,10 @@ const LINES: ReadonlyMap<string, Line> = new Map<string, Line>([
   ['enable', 'on'],
 ]);
 
-/** Never throws: a method that can't fence is a value, so that the next one gets its turn. */
+/** Never throws. An unusable method is returned as a value, so that the next one can be tried. */
 export function planMethod(
   method: FenceMethod,
-  wish: FenceWish,
+  requested: FenceWish,
   abilities: Abilities,
   doubted: (device: FenceDevice) => boolean = () => false,
 ): MethodPlan | UnusableMethod {
@@ -68,36 +68,36 @@ export function planMethod(
   for (const device of method.devices) {
     const line = LINES.get(device.action.toLowerCase());
     if (line === undefined) {
-      return unusable(device.name, `action="${device.action}" does not fence; allowed: reboot, off, on`);
+      return unusable(device.name, `action="${device.action}" is not a fence action; use reboot, off or on`);
     }
     lines.push({ device, line });
   }
   const off = lines
     .filter(({ line }) => line !== 'on')
-    .map(({ device }) => shot(device, abilities(device.agent)))
+    .map(({ device }) => planPowerOff(device, abilities(device.agent)))
     .map((planned) => (doubted(planned.device) ? { ...planned, doubted: true as const } : planned));
-  if (off.length === 0) return unusable('', 'no device of this method turns the power off');
-  if (wish === 'off') {
+  if (off.length === 0) return unusable('', 'this method has no device that powers the node off');
+  if (requested === 'off') {
     const blind = off.find(({ command }) => command === 'reboot');
     if (blind !== undefined)
-      return unusable(blind.device.name, `${blind.device.agent} can only reboot, not turn off`);
+      return unusable(blind.device.name, `${blind.device.agent} can only reboot, not power off`);
   }
-  const on = onLines(lines, wish).filter((device) => canRestore(device, abilities(device.agent)));
+  const on = onLines(lines, requested).filter((device) => canRestore(device, abilities(device.agent)));
   return { kind: 'plan', method: method.name, off, on };
 }
 
-/** Devices to power on, in order: those with explicit `on` lines; without such lines, what was turned off. */
+/** Returns the devices with an explicit `on` action or, if there are none, the devices to reboot. */
 function onLines(
   lines: readonly { readonly device: FenceDevice; readonly line: Line }[],
-  wish: FenceWish,
+  requested: FenceWish,
 ): readonly FenceDevice[] {
-  if (wish === 'off') return [];
+  if (requested === 'off') return [];
   const explicit = lines.filter(({ line }) => line === 'on');
-  const implied = lines.filter(({ line }) => line === 'reboot' || (wish === 'reboot' && line === 'off'));
+  const implied = lines.filter(({ line }) => line === 'reboot' || (requested === 'reboot' && line === 'off'));
   return (explicit.length > 0 ? explicit : implied).map(({ device }) => device);
 }
 
-function shot(device: FenceDevice, metadata: AgentMetadata | undefined): PlannedShot {
+function planPowerOff(device: FenceDevice, metadata: AgentMetadata | undefined): PlannedShot {
   const isPower = !leavesRunning(device.agent) && metadata?.actions.has('reboot') !== false;
   const kind = isPower ? {} : { leavesHostUp: true as const };
   if (metadata === undefined) return { device, command: 'off', verifiable: true, cutsPower: false, ...kind };
@@ -114,9 +114,9 @@ function shot(device: FenceDevice, metadata: AgentMetadata | undefined): Planned
 }
 
 /**
- * Whether a device is turned on after the fence: only that of a power agent, which knows reboot. The `on` of others
- * gives a fenced node its disks or network back, while it may still run what it ran: that is for the node itself to ask
- * for after its next boot. A node that could only be rebooted is on already.
+ * Whether a device is switched on after the fence. This only applies to power agents, which support reboot. With other
+ * agents, `on` restores the disks or network of a node that may still be running its services, so the node must request
+ * that itself after its next boot. A node that could only be rebooted is already on.
  */
 function canRestore({ agent }: FenceDevice, metadata: AgentMetadata | undefined): boolean {
   // The name decides first, because the metadata is also missing when its query has failed.

@@ -1,4 +1,4 @@
-/** Reads the power of a node that nobody is about to shoot. Changes nothing on any device. */
+/** Reads the power state of a node outside a fence job. Changes nothing on any device. */
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -16,12 +16,12 @@ import { attemptPorts } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export type Power =
-  /** `proof`, in words: every device of a method read off twice, a second apart, and none of them is doubted. */
+  /** Every device of a method read off twice, a second apart, and all are trusted. `proof` describes this. */
   | { readonly is: 'off'; readonly proof: string }
   | { readonly is: 'on'; readonly device: string }
   | { readonly is: 'unknown' };
 
-/** Reads the power by the first method that can tell. Never rejects; bounded by the timeouts of the devices. */
+/** Uses the first method that can read the power. Never rejects, and is bounded by the devices' timeouts. */
 export async function readPower(
   ports: AgentPorts & { readonly catalog: AgentCatalog },
   node: { readonly name: string; readonly fence: readonly FenceMethod[] },
@@ -43,8 +43,8 @@ export async function readPower(
 }
 
 /**
- * Finds a device that reads on; undefined when none does, or when all devices of one method read off, which is proof. A
- * device that has not answered `within` that time can't be read. Never rejects.
+ * Returns a device that reads on, unless all devices of one method read off, which is proof. A device that does not
+ * respond `within` that time is treated as unreadable. Never rejects.
  */
 export async function readsOn(
   ports: AgentPorts,
@@ -56,15 +56,15 @@ export async function readsOn(
   void pause(ports.clock, within, done.signal).then(() => late.abort());
   const devices = fenceDevices(node);
   const readings = new Map<ListedDevice, 'on' | 'off' | undefined>();
-  /** Asks the entries of one device one after the other, as it may allow a single session. */
-  const inTurn = async (ofOne: readonly ListedDevice[]): Promise<void> => {
+  /** Checks the entries of one device sequentially, because it may allow only one session. */
+  const checkSequentially = async (ofOne: readonly ListedDevice[]): Promise<void> => {
     for (const listed of ofOne) {
       if (late.signal.aborted) return;
       const check = await checkDevice(ports, listed.device, node.name, late.signal);
       readings.set(listed, check.ok ? check.power : undefined);
     }
   };
-  await Promise.all([...Map.groupBy(devices, ({ device }) => device.name).values()].map(inTurn));
+  await Promise.all([...Map.groupBy(devices, ({ device }) => device.name).values()].map(checkSequentially));
   done.abort();
   const reading = (device: ListedDevice['device']) =>
     readings.get(devices.find((listed) => sameDevice(listed.device, device)) as ListedDevice);

@@ -1,4 +1,4 @@
-/** How long a device may need to cut the power, according to its `power_wait` and `power_timeout`. Pure. */
+/** How long a device may need to cut the power, according to its `power_wait` and `power_timeout`. */
 
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
@@ -7,7 +7,7 @@ import type { Millis } from '#src/host/ports.ts';
 /** How long a power-off may take to have an effect: the default `power_timeout` of fence-agents. */
 export const LANDS_WITHIN: Millis = 20_000;
 
-/** Time after a power-off command during which no reading of these devices counts. */
+/** Returns the time after a power-off command during which readings from these devices are not accepted. */
 export function powerWait(devices: readonly FenceDevice[]): Millis {
   return longest(devices, 'power_wait');
 }

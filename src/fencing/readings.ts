@@ -1,4 +1,4 @@
-/** Reads the power of all devices of a method: off only when each of them says so. */
+/** Reads the power state from all devices of a method. It is off only if every device reports off. */
 import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { outagesOf, STABLE_FOR, type Trust } from '#src/fencing/agents/outages.ts';
@@ -7,12 +7,12 @@ import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { PlannedShot } from '#src/fencing/plan.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 
-/** Ports of one attempt. */
+/** The ports of one attempt. */
 export interface AttemptPorts {
   readonly clock: Clock;
   readonly call: (device: FenceDevice, action: AgentAction, cancel: AbortSignal) => Promise<AgentAnswer>;
   readonly report: (progress: FenceProgress) => void;
-  /** Whether an "off" of the device counts now. */
+  /** Whether an "off" from the device is currently accepted. */
   readonly trust: (device: FenceDevice) => Trust;
   readonly liveness?: Liveness | undefined;
 }
@@ -55,11 +55,11 @@ export type Reading =
       readonly ms: Millis;
       readonly device: string;
       readonly reason: string;
-      /** Asking again soon would give the same. */
+      /** An immediate retry would have the same result. */
       readonly hopeless: boolean;
     };
 
-/** Reads each device until one does not read off; off only if all do. */
+/** Reads the devices in order, and stops at the first one that does not read off. */
 export async function readAll(
   ports: AttemptPorts,
   shots: readonly PlannedShot[],
@@ -89,9 +89,9 @@ export async function readAll(
   return { kind: 'unreadable', ms, device: unstable, reason: UNSTABLE, hopeless: true };
 }
 
-/** A reading in words, as the end of a sentence; `known` is a reason that has been told already. */
+/** Describes a reading, to follow the word "status". `known` is a reason that the message already contains. */
 export function said(reading: AgentAnswer, known: string): string {
   if (reading.kind === 'failed')
-    return reading.reason === known ? "can't be read either" : `can't be read: ${reading.reason}`;
+    return reading.reason === known ? 'cannot be read either' : `cannot be read: ${reading.reason}`;
   return 'still reads on';
 }

@@ -1,21 +1,21 @@
 /**
- * Which resources of a service may fail on their own (`__independent_subtree`), and what their failure leads to:
- * rgmanager's rules, as pure functions for subtree-recovery.ts and monitoring.ts.
+ * Decides which resources of a service may fail independently (`__independent_subtree`) and how they are recovered.
+ * These are rgmanager's rules, used by subtree-recovery.ts and monitoring.ts.
  */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrderOf } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** A resource and where it stands in its service. */
+/** A resource and its position in the service's tree. */
 export interface Place {
   readonly resource: ResourceConfig;
-  /** The resource's id; where the service uses it more than once, its path. */
+  /** The resource's id, or its path if the service uses the resource more than once. */
   readonly name: string;
-  /** Independent resources from this one outwards, the nearest first. Without any, its failure is the service's. */
+  /** The enclosing independent resources, nearest first. If there are none, a failure fails the whole service. */
   readonly roots: readonly Place[];
 }
 
-/** All resources of the service with their places, in start order. */
+/** Returns all resources of the service with their positions, in start order. */
 export function placesOf(service: ServiceConfig): readonly Place[] {
   const found = new Map<ResourceConfig, Place>();
   const order = startOrder(service);
@@ -33,23 +33,23 @@ export function placesOf(service: ServiceConfig): readonly Place[] {
   return order.flatMap((resource) => found.get(resource) ?? []);
 }
 
-/** The independent resource itself and all that stands in it, in the order in which they start. */
+/** Returns the independent resource and all resources nested in it, in start order. */
 export function subtreeOf(places: readonly Place[], root: Place): readonly Place[] {
   const inside = new Set(stopOrderOf(root.resource));
   return places.filter(({ resource }) => inside.has(resource));
 }
 
 export interface SubtreeChoice {
-  /** `leave`: it stays stopped while the service goes on. `escalate`: the resource or service around it has failed. */
+  /** `leave`: the subtree stays stopped while the service runs. `escalate`: its parent is treated as failed. */
   readonly after: 'restart' | 'leave' | 'escalate';
-  /** Restarts to remember. */
+  /** The updated restart history. */
   readonly restarts: readonly Millis[];
 }
 
 /**
- * Consequence of a failure of an independent resource at `now`. With __max_restarts=2 there are two restarts within
- * __restart_expire_time; the third failure is one of the service, or leaves it stopped if it is non-critical. Without
- * counters a non-critical one is left stopped at once, any other is restarted for ever.
+ * Chooses the recovery of an independent resource that fails at `now`. __max_restarts=2 allows two restarts within
+ * __restart_expire_time. The third failure fails the service, or leaves a non-critical resource stopped. Without these
+ * limits, a non-critical resource is left stopped immediately, and any other resource is restarted indefinitely.
  */
 export function chooseForSubtree(
   { independent, maxRestarts, restartExpireTime }: ResourceConfig,
@@ -65,11 +65,11 @@ export function chooseForSubtree(
 
 export interface Tolerance {
   readonly tolerated: boolean;
-  /** Tolerated failures to remember, this one included. */
+  /** The tolerated failures, including this one. */
   readonly failures: readonly Millis[];
 }
 
-/** With __max_failures=2 two failed looks within __failure_expire_time pass for healthy; the third one is a failure. */
+/** __max_failures=2 tolerates two failed monitors within __failure_expire_time. The third is treated as a failure. */
 export function tolerate(
   { maxFailures, failureExpireTime }: ResourceConfig,
   failures: readonly Millis[],

@@ -1,8 +1,8 @@
 /**
- * Whether a service can go to another node without a stop, by the agents of its resources, and how long that may take.
+ * Determines from its agents whether a service can migrate live, and how long the migration may take.
  *
- * That is one guest, and beneath it only what can be used on both nodes for a time: replicated disks, shared volumes. Of two guests, one
- * could migrate without the other.
+ * The service must consist of one guest and of storage that both nodes can use temporarily (replicated disks or shared
+ * volumes). With two guests, one could migrate while the other stays behind.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -10,15 +10,15 @@ import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export type Migratable =
-  /** `longest`: the deadlines of the target's preparation and of the migration itself, added. */
+  /** `longest` is the sum of the timeouts for preparing the target and for the migration. */
   | { readonly can: true; readonly longest: Millis }
-  /** Reason in one line, for an administrator. */
+  /** A one-line reason for the operator. */
   | { readonly can: false; readonly why: string };
 
-/** Pure. */
 export function migratable(service: ServiceConfig, registry: AgentRegistry): Migratable {
-  if (service.instanceOf !== undefined) return { can: false, why: 'it is on every node' };
-  if (wishes(service).includes('never')) return { can: false, why: 'migrate="never" in cluster.xml' };
+  if (service.instanceOf !== undefined) return { can: false, why: 'it runs on every node' };
+  if (migrateSettings(service).includes('never'))
+    return { can: false, why: 'migrate="never" in cluster.xml' };
   const migrant = migrantOf(service, registry);
   if (migrant === undefined) return { can: false, why: whyNot(service, registry) };
   const { type, attributes, actions } = migrant.guest;
@@ -30,13 +30,13 @@ export function migratable(service: ServiceConfig, registry: AgentRegistry): Mig
   return { can: true, longest: preparation + migration };
 }
 
-/** A service that can migrate: its guest, and what that stands on, in the order of a start. */
+/** A service that can migrate: its guest and the underlying resources, in start order. */
 export interface Migrant {
   readonly guest: ResourceConfig;
   readonly beneath: readonly ResourceConfig[];
 }
 
-/** Undefined when a resource of the service can be neither moved as it runs nor used on both nodes meanwhile. Pure. */
+/** Returns undefined if a resource can neither migrate live nor be used on both nodes during the migration. */
 export function migrantOf(service: ServiceConfig, registry: AgentRegistry): Migrant | undefined {
   const order = startOrder(service);
   const guest = order.at(-1);
@@ -46,7 +46,7 @@ export function migrantOf(service: ServiceConfig, registry: AgentRegistry): Migr
   return canWait ? { guest, beneath } : undefined;
 }
 
-/** Whether the node that has the service must give something up before another one can take it. Pure. */
+/** Whether the source must grant access to a resource before the target can use it. */
 export function mustLend(service: ServiceConfig, registry: AgentRegistry): boolean {
   return (
     migrantOf(service, registry)?.beneath.some(({ type }) => registry.find(type)?.lend !== undefined) ?? false
@@ -56,26 +56,26 @@ export function mustLend(service: ServiceConfig, registry: AgentRegistry): boole
 function whyNot(service: ServiceConfig, registry: AgentRegistry): string {
   const only = onlyResource(service);
   return only === undefined || registry.find(only.type)?.migration !== undefined
-    ? 'only a guest can migrate that is alone in its service, or with the drbd and clvm resources of its disks'
-    : `${only.id} can't be on two nodes while it migrates`;
+    ? 'only a guest can migrate, and its service may contain only the guest and the drbd and clvm resources of its disks'
+    : `${only.id} cannot be active on two nodes during a migration`;
 }
 
-/** Whether somebody can move one of its resources to another node without Picket, whatever cluster.xml says. Pure. */
+/** Whether one of the service's resources can be migrated outside Picket, regardless of cluster.xml. */
 export function canMoveExternally(service: ServiceConfig, registry: AgentRegistry): boolean {
   return startOrder(service).some(({ type }) => registry.find(type)?.migration !== undefined);
 }
 
-/** The service's only resource. Undefined with several, too: one of them may have migrated when the next can't. */
+/** Returns undefined if the service has several resources, because one could migrate while the next one fails. */
 export function onlyResource(service: ServiceConfig): ResourceConfig | undefined {
   const [resource, ...others] = startOrder(service);
   return others.length === 0 ? resource : undefined;
 }
 
-/** Whether the service is stopped and started on the other node when its migration fails: `migrate="fallback"`. */
+/** Whether a failed migration falls back to a stop and a start on the target (`migrate="fallback"`). */
 export function fallsBack(service: ServiceConfig): boolean {
-  return wishes(service).includes('fallback');
+  return migrateSettings(service).includes('fallback');
 }
 
-function wishes(service: ServiceConfig): readonly string[] {
+function migrateSettings(service: ServiceConfig): readonly string[] {
   return startOrder(service).map(({ attributes }) => (attributes['migrate'] ?? '').toLowerCase());
 }

@@ -1,27 +1,26 @@
-/** What follows when a running service fails: restart in place, another node, or giving up (rgmanager's rules). */
+/** Chooses how to recover a failed service: restart in place, relocate or disable. These are rgmanager's rules. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Unsteady } from './service-entry.ts';
 import { deservesAnotherNode } from './unsteady.ts';
 
-/** Restarts kept without max_restarts; `unsteady` in the entry has their number. */
+/** The length of the history if max_restarts is not set. The entry's `unsteady` field holds the total. */
 const KEPT_WITHOUT_LIMIT = 10;
 
 export interface RecoveryChoice {
   readonly after: 'restart' | 'relocate' | 'disable';
-  /** Restarts to remember. */
+  /** The updated restart history. */
   readonly restarts: readonly Millis[];
-  /** With `relocate`: the policy is to restart in place, which happens when there is no other node. */
+  /** With `relocate`, the service restarts in place if no other node can run it. */
   readonly mayReturn?: boolean;
-  /** Reason in words, to follow "web failed: ". */
+  /** The action and its reason, to follow "web failed: ". */
   readonly why: string;
 }
 
 /**
- * The recovery policy applied to one failure at `now` (wall-clock ms).
- * With max_restarts=3 there are three restarts in place within restart_expire_time; the fourth failure relocates, or
- * disables under `restart-disable`, and clears the history. max_restarts=0: restarts for ever, on another node where it
- * does not stay up.
+ * Applies the recovery policy to a failure at `now` (wall-clock ms). max_restarts=3 allows three restarts in place
+ * within restart_expire_time. The fourth failure relocates the service, or disables it under `restart-disable`, and
+ * clears the history. max_restarts=0 restarts indefinitely, but moves a flapping service to another node.
  */
 export function chooseRecovery(
   service: ServiceConfig,
@@ -31,9 +30,9 @@ export function chooseRecovery(
 ): RecoveryChoice {
   switch (service.recovery) {
     case 'disable':
-      return { after: 'disable', restarts: [], why: 'disabling, as its recovery policy says' };
+      return { after: 'disable', restarts: [], why: 'disabling (recovery policy)' };
     case 'relocate':
-      return { after: 'relocate', restarts: [], why: 'looking for another node' };
+      return { after: 'relocate', restarts: [], why: 'relocating' };
     case 'restart':
     case 'restart-disable': {
       const counted = countedRestarts(service, restarts, now);
@@ -41,22 +40,22 @@ export function chooseRecovery(
         const kept = [...counted, now].slice(-KEPT_WITHOUT_LIMIT);
         if (unsteady === undefined || service.recovery !== 'restart' || !deservesAnotherNode(unsteady))
           return restartInPlace(kept, 'restarting in place');
-        const why = `${unsteady.here} times in a row: another node has its turn, if there is one`;
+        const why = `${unsteady.here} failures in a row, relocating if possible`;
         return { after: 'relocate', restarts: kept, mayReturn: true, why };
       }
       if (counted.length < service.maxRestarts) {
-        const words = `restarting in place (${counted.length + 1} of ${service.maxRestarts})`;
-        return restartInPlace([...counted, now], words);
+        const message = `restarting in place (${counted.length + 1} of ${service.maxRestarts})`;
+        return restartInPlace([...counted, now], message);
       }
-      const threshold = `${service.maxRestarts} restarts did not help`;
+      const threshold = `restart limit of ${service.maxRestarts} reached`;
       return service.recovery === 'restart-disable'
         ? { after: 'disable', restarts: [], why: `${threshold}, disabling` }
-        : { after: 'relocate', restarts: [], why: `${threshold}, looking for another node` };
+        : { after: 'relocate', restarts: [], why: `${threshold}, relocating` };
     }
   }
 }
 
-/** The restarts that still count at `now`: none is forgotten when restart_expire_time is 0. */
+/** Returns the restarts that have not expired at `now`. If restart_expire_time is 0, none expires. */
 export function countedRestarts(
   service: ServiceConfig,
   restarts: readonly Millis[],

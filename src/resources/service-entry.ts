@@ -1,8 +1,8 @@
-/** A service as the ledger keeps it: the snapshot of its state machine, and all a new coordinator needs to go on. */
+/** The ledger entry of a service: the snapshot of its state machine, with everything that a new coordinator needs. */
 import type { Cause } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-/** States of a service, under rgmanager's names. */
+/** The states of a service, with rgmanager's names. */
 export type ServiceState =
   | 'uninitialized'
   | 'stopped'
@@ -16,81 +16,78 @@ export type ServiceState =
   | 'disabled'
   | 'error';
 
-/** Action that follows a successful stop. In a running service, `disable` and `look` are held back by a freeze. */
+/** The action after a successful stop. In a running service, `disable` and `look` are actions deferred by a freeze. */
 export type AfterStop = 'stop' | 'disable' | 'relocate' | 'restart' | 'next-node' | 'look';
 
 export interface ServiceEntry {
   readonly state: ServiceState;
-  /** State that only a later version knows; never stored. `state` is `error` then, and only `disable` changes it. */
+  /** A state that only a newer version supports; never stored. `state` is then `error` until a `disable`. */
   readonly foreignState?: string;
-  /** Node on which the service may run (with a migration's target: `mayRunOn`); 0 when it is proven to run nowhere. */
+  /** The node that may run the service, or 0 if it is proven stopped. `mayRunOn` adds the target of a migration. */
   readonly owner: number;
-  /** Live migration from the owner to another node: either may run the service, until one is proven not to. */
+  /** A live migration from the owner. Either node may run the service until one is proven not to. */
   readonly migration?: Migration | undefined;
   readonly lastOwner: number;
-  /** Action that follows a stop; undefined when nothing does. */
+  /** The action after the next stop, if any. */
   readonly after: AfterStop | undefined;
-  /** A node asked for by an operator or chosen by failback; 0 none. */
+  /** The node that an operator requested or failback chose, or 0. */
   readonly target: number;
-  /** Origin of `target`; kept while the service runs where an operator wanted it, so that failback leaves it there. */
+  /** The origin of `target`. It is kept while the service runs where an operator placed it, to prevent failback. */
   readonly targetBy?: 'operator' | 'picket' | undefined;
-  /** `stopped` by an operator (clusvcadm -s): stays stopped until something changes (a node joins or dies). */
+  /** An operator stopped the service (clusvcadm -s). It stays stopped until a node joins or fails, for example. */
   readonly held: boolean;
   readonly frozen: boolean;
   /** Wall-clock ms of restarts in place that still count against max_restarts. */
   readonly restarts: readonly Millis[];
-  /** Nodes where the service did not start or stay up in this attempt to place it, and when (wall-clock ms). */
+  /** The nodes on which the service failed during the current placement. */
   readonly failedOn: readonly Failure[];
-  /**
-   * Nodes to which the service could not migrate from where it runs, and when (wall-clock ms); absent when that never
-   * failed. Nothing speaks against starting it there.
-   */
+  /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;
-  /** Failures of the running service since an operator last asked for it; absent without any. */
+  /** Failures of the running service since an operator last enabled it, if any. */
   readonly unsteady?: Unsteady | undefined;
-  /** Resources that are down on their own while the service runs, as its owner says; absent when everything runs. */
+  /** Independent resources that the owner reports as down while the service runs, if any. */
   readonly partial?: readonly ServicePart[] | undefined;
   /** Nodes whose copy Picket has paused in the `error` that began at `since`. Read it with `pausedOn`. */
   readonly paused?: { readonly since: Millis; readonly nodes: readonly number[] } | undefined;
-  /** Why the service was started on `choice.node`; only about the owner. Absent from older versions. */
+  /** Why the service was started on its current owner, `choice.node`. Older versions do not write it. */
   readonly choice?: Choice | undefined;
-  /** Why the service was stopped on its last node; only while it has none. `why` speaks of the stop itself by then. */
+  /** Why the service was stopped on its last node. It is set only without an owner, when `why` describes the stop. */
   readonly stoppedFor?: string | undefined;
   /**
    * Describes `stoppedFor ?? why` while the service stops or has no node. Read it with `causeOf`: eb1dfd59 keeps unknown fields
    * when it replaces the text, so this field applies only while `of` equals the text.
    */
   readonly cause?: (Cause & { readonly of: string }) | undefined;
-  /** Who froze the service; absent when that is not known. Counts only while it is frozen. */
+  /** The operator who froze the service, if known. It only applies while the service is frozen. */
   readonly frozenBy?: Said | undefined;
-  /** Last command of an operator about what the service is to do; absent when none is known. */
+  /** The last operator command that set the desired state, if known. */
   readonly told?: (Said & { readonly verb: string }) | undefined;
   /** Wall-clock ms of the last change of state. */
   readonly since: Millis;
-  /** Why the service is in this state, one line for an administrator. */
+  /** A one-line reason for the current state. */
   readonly why: string;
 }
 
-/** `who`: an operator's name, empty when not known; `at`: wall-clock ms. */
+/** `who` is the operator's name, or empty if unknown. `at` is in wall-clock ms. */
 export interface Said {
   readonly who: string;
   readonly at: Millis;
 }
 
-/** What was known when the coordinator chose a node for the service, for whoever asks later. */
+/** A record of the coordinator's placement decision, for later diagnosis. */
 export interface Choice {
   readonly node: number;
   /** Wall-clock ms. */
   readonly at: Millis;
-  /** Node on which it was before; 0 without one. */
+  /** The previous node, or 0. */
   readonly from: number;
   /** Why the service needed a node. */
   readonly cause: string;
   /** Describes `cause`. Absent if a released version made the choice. */
   readonly facts?: Cause;
-  /** What decided between the nodes, in words: "the fewest services". */
+  /** The deciding rule, such as "least loaded node". */
   readonly rule: string;
-  /** The other nodes; `able`: they could have taken it as well. */
+  /** The other nodes. `able` means that the node was also eligible. */
   readonly others: readonly { readonly node: number; readonly able: boolean; readonly why: string }[];
 }
 
@@ -101,48 +98,48 @@ export interface Failure {
   readonly why: string;
   /** The start failed. Released versions prefix `why` instead. */
   readonly atStart?: true;
-  /** Other nodes go first, but without one this node is tried at once: much may have changed since the failure. */
+  /** Other nodes are preferred, but this one can be retried immediately, because conditions may have changed. */
   readonly worthATry?: true;
 }
 
-/** Failures that followed each other within a minute; times are wall-clock ms. */
+/** A series of failures less than a minute apart. Times are in wall-clock ms. */
 export interface Unsteady {
   /** Time of the first failure of the series. */
   readonly since: Millis;
   readonly count: number;
-  /** Number of the last failures that were all on `node`. */
+  /** The number of consecutive recent failures on `node`. */
   readonly here: number;
-  /** All failures, also those before this series. */
+  /** The number of all failures, including those before this series. */
   readonly total: number;
   readonly node: number;
   /** Time of the last failure. */
   readonly last: Millis;
   /** Earliest time of the next start on `node`. */
   readonly next: Millis;
-  /** Reason of the last failure. */
+  /** The reason for the last failure. */
   readonly why: string;
 }
 
 /** A live migration from the owner to another node. */
 export interface Migration {
-  /** Target node of the migration: the service may already run there. */
+  /** The target node, which may already be running the service. */
   readonly to: number;
   readonly by: 'operator' | 'picket';
   /** Wall-clock ms. */
   readonly since: Millis;
-  /** Purpose of the migration, one line for an administrator. */
+  /** A one-line reason for the migration. */
   readonly why: string;
 }
 
-/** An independent resource of a running service that is down, with all that is inside it. */
+/** An independent resource of a running service that is down, including all resources nested in it. */
 export interface ServicePart {
-  /** `type:name`; its path where the service uses the resource more than once. */
+  /** `type:name`, or the path if the service uses the resource more than once. */
   readonly resource: string;
-  /** `stopped` until an operator asks for it, `retried` after a failed start, `may-run` after a failed stop. */
+  /** `stopped` until an operator starts it, `retried` after a failed start, or `may-run` after a failed stop. */
   readonly state: 'stopped' | 'retried' | 'may-run';
-  /** Why the resource is down, one line for an administrator. */
+  /** A one-line reason why the resource is down. */
   readonly why: string;
 }
 
-/** State of a service as a member knows it on itself, for its report. Only `stopped` is proof. */
+/** The state of a service on one member, as that member reports it. Only `stopped` is proof. */
 export type LocalState = 'stopped' | 'running' | 'may-run';

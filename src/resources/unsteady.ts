@@ -1,16 +1,16 @@
 /**
- * Services that start and do not stay up. Restarts that don't last are counted and come after pauses that grow; after
- * some of them another node has its turn. After a minute of running, a new series begins.
+ * Tracks flapping services. Restarts that do not last are counted and delayed increasingly, and after several of them
+ * the service moves to another node. A series ends once the service has run for a minute.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry, Unsteady } from './service-entry.ts';
 
-/** A service that has run for this long counts as steady. */
+/** A service that has run for this long is considered stable. */
 export const STEADY_MS: Millis = 60_000;
-/** Pauses before the restarts of a series: none, 1 s, 2 s, 4 s .. 60 s. */
+/** The delays before the restarts of a series are 0, 1 s, 2 s, 4 s and so on, up to 60 s. */
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;
-/** Failures on one node after which another one is worth a try. */
+/** The number of failures on one node after which another node is tried. */
 const TRIES_HERE = 5;
 
 interface RunningFailure {
@@ -20,15 +20,15 @@ interface RunningFailure {
   readonly why: string;
 }
 
-/** The series with one failure more. */
+/** Adds a failure to the series. */
 export function anotherFailure(
   { unsteady, since }: Pick<ServiceEntry, 'unsteady' | 'since'>,
   { node, now, why }: RunningFailure,
 ): Unsteady {
   const total = (unsteady?.total ?? 0) + 1;
-  // A clock that was set back says nothing of how long the service ran.
-  const goesOn = unsteady !== undefined && now - since < STEADY_MS;
-  if (!goesOn) return { since: now, count: 1, here: 1, total, node, last: now, next: now, why };
+  // If the clock was set back, the run time is unknown, so the series continues.
+  const continues = unsteady !== undefined && now - since < STEADY_MS;
+  if (!continues) return { since: now, count: 1, here: 1, total, node, last: now, next: now, why };
   const count = unsteady.count + 1;
   const here = unsteady.node === node ? unsteady.here + 1 : 1;
   const next = now + Math.min(FIRST_PAUSE * 2 ** (count - 2), LONGEST_PAUSE);
@@ -39,7 +39,7 @@ export function deservesAnotherNode({ here }: Unsteady): boolean {
   return here >= TRIES_HERE;
 }
 
-/** End of the pause before a start on that node (wall-clock ms), bounded whatever clocks do; undefined without one. */
+/** Returns when the restart delay on the node ends (wall-clock ms), if there is one. A clock step cannot extend it. */
 export function pausedUntil(
   { unsteady }: Pick<ServiceEntry, 'unsteady'>,
   node: number,
@@ -50,7 +50,7 @@ export function pausedUntil(
   return next > now && next <= now + LONGEST_PAUSE ? next : undefined;
 }
 
-/** Node on which the service would restart in place, but for a pause or a node that may do better; 0 without one. */
+/** Returns the node on which the service would restart in place if not for a delay or a better node, or 0. */
 export function returnsTo({ unsteady, state, target, failedOn }: ServiceEntry): number {
   if (state !== 'recovering' || unsteady === undefined) return 0;
   const { node } = unsteady;
@@ -58,7 +58,7 @@ export function returnsTo({ unsteady, state, target, failedOn }: ServiceEntry): 
   return target === node || mayReturn ? node : 0;
 }
 
-/** The series that goes on, for people; undefined when the service stays up, or has failed once only. */
+/** Returns the current series for display, or undefined if the service is stable or has failed only once. */
 export function unsteadyNow(
   { unsteady, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
   now: Millis,

@@ -1,15 +1,15 @@
 /**
- * All metrics: type, labels and meaning. The compiler checks every sample against them; `/metrics` has the meanings as help,
- * docs/monitoring.md as a table. Names and labels stay as they are: dashboards and alerts of users hold them.
+ * The catalog of metrics. The compiler checks every sample against it, and its help texts appear in `/metrics` and in
+ * docs/monitoring.md. Names and labels must not change, because users' dashboards and alerts depend on them.
  */
 import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
 
-/** Labels of a metric, with the values that they can take; null: whatever the cluster has. */
+/** The labels of a metric and their possible values. Null means that the values depend on the cluster. */
 type Labels = Readonly<Record<string, readonly string[] | null>>;
 
 interface MetricRule {
   readonly type: 'gauge' | 'counter';
-  /** One line for people who look for a metric. */
+  /** One line of plain text, without Markdown. */
   readonly help: string;
   readonly labels: Labels;
 }
@@ -25,104 +25,115 @@ const gauge = <const Known extends Labels = Record<never, null>>(help: string, l
 const counter = <const Known extends Labels = Record<never, null>>(help: string, labels?: Known) =>
   ({ type: 'counter', help, labels: labels ?? ({} as Known) }) as const;
 
-/** Rules by the name without `picket_`. */
+/** The metrics by name, without the `picket_` prefix. */
 export const METRICS = {
-  up: gauge('The daemon answers.'),
-  info: gauge('The daemon that answers: its version, its node and the cluster; always 1.', {
+  up: gauge('Whether the daemon responds.'),
+  info: gauge('Version, node and cluster of the daemon; always 1.', {
     version: null,
     node: null,
-    // `cluster` alone is what people label their targets with.
+    // Users commonly add a `cluster` label to their targets, which would conflict.
     cluster_name: null,
   }),
   config_version: gauge('Version of cluster.xml in use on this node.'),
-  status_timestamp_seconds: gauge("Time of this answer by this node's clock."),
-  warnings: gauge('Standing warnings, see picket status.'),
-  waits: gauge('Things that Picket waits for, see picket status.'),
-  conditions: gauge('Number of current warnings and waits with this [code](conditions.md).', {
+  status_timestamp_seconds: gauge("Time of this response, by this node's clock."),
+  warnings: gauge('Number of current warnings; see picket status.'),
+  waits: gauge('Number of current waits; see picket status.'),
+  conditions: gauge('Number of current warnings and waits with this condition code.', {
     code: null,
     severity: ['error', 'warning', 'info'],
     area: null,
   }),
-  locked: gauge('An operator has locked the cluster: nothing is started.'),
-  maintenance: gauge('Maintenance by an operator: all services are left alone.'),
+  locked: gauge('Whether an operator has locked the cluster, so that no service is started.'),
+  maintenance: gauge('Whether the cluster is in maintenance mode, in which no service is managed.'),
 
-  quorate: gauge('This node belongs to a group of nodes that has quorum: it may fence.'),
-  may_start: gauge('This node belongs to a group of nodes that may start services.'),
-  coordinator: gauge('This node decides where services run.'),
-  members: gauge('Nodes that this node agrees with about who is a member; 0 while it joins.'),
-  witness_reachable: gauge('The witness has answered this node; only with a witness.'),
+  quorate: gauge("Whether this node's partition has quorum and may fence."),
+  may_start: gauge("Whether this node's partition may start services."),
+  coordinator: gauge('Whether this node is the coordinator, which decides where services run.'),
+  members: gauge("Number of members in this node's view; 0 while the node is joining."),
+  witness_reachable: gauge('Whether the witness responds to this node; absent without a witness.'),
 
-  node_state: gauge('What the cluster knows of a node: lost is not fenced yet, held restarts its daemon.', {
-    ...NODE,
-    state: ['member', 'left', 'held', 'lost', 'fenced', 'never'],
-  }),
-  node_heard_state: gauge('How this node hears another one: late after warntime, dead after deadtime.', {
-    ...NODE,
-    state: ['unknown', 'up', 'late', 'dead', 'left'],
-  }),
-  node_standby: gauge('The node is in standby: it takes no services.', NODE),
+  node_state: gauge(
+    'Membership state of the node; lost means not yet fenced, and held means that its daemon is restarting.',
+    {
+      ...NODE,
+      state: ['member', 'left', 'held', 'lost', 'fenced', 'never'],
+    },
+  ),
+  node_heard_state: gauge(
+    'Heartbeat state of the peer on this node; late after warntime and dead after deadtime.',
+    {
+      ...NODE,
+      state: ['unknown', 'up', 'late', 'dead', 'left'],
+    },
+  ),
+  node_standby: gauge('Whether the node is in standby and accepts no services.', NODE),
   node_fencing_armed: gauge(
-    'Whether the node could be fenced now: partly when only some of the others can do it.',
+    'Whether the node could be fenced now; partly if only some of the other nodes can fence it.',
     { ...NODE, state: ['yes', 'partly', 'no', 'unknown'] },
   ),
-  node_fencing_proof_timestamp_seconds: gauge('Last time that fencing the node was tested or done.', NODE),
-  node_watchdog_armed: gauge('The watchdog resets the node unless it is fed; only with a watchdog.', NODE),
-  node_health_failing: gauge('Health checks of the node that fail.', NODE),
-  link_up: gauge('Heartbeats pass on the link in both directions.', LINK),
+  node_fencing_proof_timestamp_seconds: gauge(
+    'Time of the last successful fence or fence test of the node.',
+    NODE,
+  ),
+  node_watchdog_armed: gauge('Whether the watchdog of the node is armed; absent without a watchdog.', NODE),
+  node_health_failing: gauge('Number of failing health checks on the node.', NODE),
+  link_up: gauge('Whether heartbeats pass over the link in both directions.', LINK),
 
-  last_fence_state: gauge('How the last fence of the node stands or ended.', {
+  last_fence_state: gauge('State or outcome of the last fence of the node.', {
     ...NODE,
     state: ['waiting', 'running', 'retrying', 'fenced', 'called-off'],
   }),
-  last_fence_timestamp_seconds: gauge('When the last fence of the node began.', NODE),
-  last_fence_failed_attempts: gauge('Failed attempts of the last fence of the node.', NODE),
+  last_fence_timestamp_seconds: gauge('Start time of the last fence of the node.', NODE),
+  last_fence_failed_attempts: gauge('Number of failed attempts in the last fence of the node.', NODE),
   last_failover_seconds: gauge(
-    'Where the time of the last failover from the node went: notice until it counted as lost, delay until the first order to a fence device, fence until it was off, start until the last service ran.',
+    'Duration of each phase of the last failover from the node: notice (until the node was declared lost), delay (until the first fence command), fence (until it was confirmed off) and start (until the last service started).',
     { ...NODE, phase: ['notice', 'delay', 'fence', 'start'] },
   ),
 
-  service_state: gauge('State of the service; unknown from a node that is no member.', {
+  service_state: gauge('State of the service; unknown if this node is not a member.', {
     ...SERVICE,
     state: [
       ...(['uninitialized', 'stopped', 'starting', 'started', 'migrating', 'checking'] as const),
       ...(['stopping', 'recovering', 'failed', 'disabled', 'error', 'unknown'] as const),
     ],
   }),
-  service_owner: gauge('The node that runs the service, or may run it.', { ...SERVICE, ...NODE }),
-  service_frozen: gauge('An operator has frozen the service: nobody looks after it.', SERVICE),
+  service_owner: gauge('Node that is or may be running the service.', { ...SERVICE, ...NODE }),
+  service_frozen: gauge('Whether an operator has frozen the service, so that it is not managed.', SERVICE),
   service_restarts: gauge(
-    'Restarts of the service that still count: against max_restarts, or since an operator asked for it.',
+    'Number of service restarts that count against max_restarts or, without that limit, since an operator enabled the service.',
     SERVICE,
   ),
   service_failures_in_a_row: gauge(
-    'Failures of a service that starts and does not stay up; 0 once it has run for a minute.',
+    'Number of consecutive failures of a flapping service; 0 once it has run for a minute.',
     SERVICE,
   ),
-  service_parts_down: gauge('Independent resources that are down while the service runs.', SERVICE),
+  service_parts_down: gauge('Number of independent resources that are down while the service runs.', SERVICE),
   resource_degraded: gauge(
-    'The resource runs on this node, but not well: a disk without its copy, for example.',
+    'Whether the resource is degraded on this node, for example a disk without its replica.',
     RESOURCE,
   ),
   drbd_resync_ratio: gauge(
-    'How far the resync of a DRBD device is, 0 to 1, from the node that has it in use; absent without one.',
+    'Progress of a DRBD resync from 0 to 1, reported by the node that uses the device; absent without a resync.',
     RESOURCE,
   ),
 
-  heartbeat_age_seconds: gauge('Time since the last heartbeat of the node on the link.', LINK),
+  heartbeat_age_seconds: gauge('Time since the last heartbeat from the node on the link.', LINK),
   heartbeat_late_seconds: gauge(
-    'How much later than due heartbeats came since the daemon started, as percentiles; 100 is the latest.',
+    'Percentiles of the heartbeat delay since the daemon started; 100 is the maximum.',
     PERCENTILES,
   ),
   heartbeat_round_trip_seconds: gauge(
-    'Time from a heartbeat to its answer since the daemon started, as percentiles; 100 is the longest.',
+    'Percentiles of the heartbeat round-trip time since the daemon started; 100 is the maximum.',
     PERCENTILES,
   ),
-  heartbeat_limit_seconds: gauge('Times of cluster.xml.', { limit: ['keepalive', 'warntime', 'deadtime'] }),
-  heartbeats_unsent_total: counter('Heartbeats that the kernel did not send.'),
-  daemon_longest_pause_seconds: gauge('Longest time that the daemon stood still since it started.'),
+  heartbeat_limit_seconds: gauge('Heartbeat timing configured in cluster.xml.', {
+    limit: ['keepalive', 'warntime', 'deadtime'],
+  }),
+  heartbeats_unsent_total: counter('Number of heartbeats that the kernel failed to send.'),
+  daemon_longest_pause_seconds: gauge('Longest stall of the daemon since it started.'),
 
   events_total: counter(
-    'Events of this node since its daemon started. What all members know, each of them counts: take max, not sum.',
+    'Number of events on this node since its daemon started. Every member counts cluster-wide events, so aggregate with max, not sum.',
     { event: EVENT_NAMES },
   ),
 } as const satisfies Readonly<Record<string, MetricRule>>;

@@ -1,4 +1,4 @@
-/** Metrics as data, and as text in the exposition format of Prometheus, version 0.0.4. Pure. */
+/** Represents metrics as data, and renders them in the Prometheus exposition format, version 0.0.4. */
 import type { Millis } from '#src/host/ports.ts';
 import { type LabelOf, METRICS, type MetricName } from './catalogue.ts';
 
@@ -6,7 +6,7 @@ export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface Metric {
   readonly name: string;
-  /** One line for people who look for a metric. */
+  /** The text of the HELP line. */
   readonly help: string;
   readonly type: 'gauge' | 'counter';
   readonly samples: readonly Sample[];
@@ -17,7 +17,7 @@ export interface Sample<Label extends string = string> {
   readonly value: number | boolean;
 }
 
-/** The metric as the catalogue has it, with its samples. */
+/** Combines a metric from the catalog with its samples. */
 export function metric<Name extends MetricName>(
   name: Name,
   samples: readonly Sample<LabelOf<Name>>[],
@@ -26,17 +26,17 @@ export function metric<Name extends MetricName>(
   return { name: `picket_${name}`, help, type, samples };
 }
 
-/** For who reads a file; Prometheus itself notices when nobody answers. */
+/** Needed when the metrics are read from a file. Prometheus detects a failed scrape on its own. */
 export function up(isUp: boolean): Metric {
   return metric('up', [{ value: isUp }]);
 }
 
-/** Prometheus counts in seconds, Picket in milliseconds. */
+/** Prometheus uses seconds, and Picket uses milliseconds. */
 export function seconds(ms: Millis): number {
   return ms / 1_000;
 }
 
-/** A metric without samples is left out. */
+/** Metrics without samples are omitted. */
 export function metricsText(metrics: readonly Metric[]): string {
   return metrics
     .filter(({ samples }) => samples.length > 0)
@@ -59,7 +59,7 @@ function escaped(value: string): string {
   return value.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
 }
 
-/** One sample for each state: 1 for that in which the thing is, 0 for the others. A state that is not listed gets one, too. */
+/** Returns one sample per state, with 1 for the current state and 0 for the others. An unlisted state is added. */
 export function stateSamples<Label extends string>(
   labels: Readonly<Record<Label, string>>,
   states: readonly string[],

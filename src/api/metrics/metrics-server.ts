@@ -1,6 +1,6 @@
 /**
- * `GET /metrics` over TCP, since Prometheus reads no unix socket. Nothing else is served here, and nobody is asked who he
- * is: what it tells, everyone may know who reaches the address.
+ * Serves `GET /metrics` over TCP, because Prometheus cannot scrape a Unix socket. Nothing else is served. There is no
+ * authentication, so every client that can reach the address can read the metrics.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Address, Clock, Log, Millis } from '#src/host/ports.ts';
@@ -16,31 +16,34 @@ export interface MetricsServerOptions {
   readonly log: Log;
 }
 
-const PATIENCE: Millis = 30_000;
-/** Pause before the next try to get the address: it may come up later than the daemon. */
-const AGAIN: Millis = 5_000;
+const REQUEST_TIMEOUT: Millis = 30_000;
+/** Binding is retried because the address may come up after the daemon. */
+const BIND_RETRY: Millis = 5_000;
 const MAX_CONNECTIONS = 32;
 
-/** Returns at once. An address that can't be had is logged, and tried again until `close`. */
+/** Returns immediately. A failure to bind is logged, and retried until `close`. */
 export function serveMetrics({ control, address, clock, log }: MetricsServerOptions): { close(): void } {
   const { host, port } = address;
-  const server = createServer({ headersTimeout: 10_000, requestTimeout: PATIENCE }, (request, response) => {
-    places.busy(request.socket, response);
-    response.on(
-      'close',
-      clock.after(PATIENCE, () => response.destroy()),
-    );
-    response.on('error', () => response.destroy());
-    void answer(control, request, response);
-  });
-  const places = limitClients(server, MAX_CONNECTIONS, (socket) => socket.destroy());
+  const server = createServer(
+    { headersTimeout: 10_000, requestTimeout: REQUEST_TIMEOUT },
+    (request, response) => {
+      clients.busy(request.socket, response);
+      response.on(
+        'close',
+        clock.after(REQUEST_TIMEOUT, () => response.destroy()),
+      );
+      response.on('error', () => response.destroy());
+      void answer(control, request, response);
+    },
+  );
+  const clients = limitClients(server, MAX_CONNECTIONS, (socket) => socket.destroy());
   let cancel = (): void => {};
-  let told = false;
+  let isLogged = false;
   server.on('error', (error) => {
     if (server.listening) return;
-    if (!told) log.warn({ error }, `metrics are not served at ${host} port ${port} yet: trying again`);
-    told = true;
-    cancel = clock.after(AGAIN, listen);
+    if (!isLogged) log.warn({ error }, `cannot serve metrics at ${host} port ${port}; retrying`);
+    isLogged = true;
+    cancel = clock.after(BIND_RETRY, listen);
   });
   const listen = (): void => void server.listen({ host, port });
   listen();
@@ -57,16 +60,16 @@ async function answer(
   { method, url = '/' }: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (url.split('?')[0] !== '/metrics') return send(response, 404, 'only /metrics is here\n');
+  if (url.split('?')[0] !== '/metrics') return send(response, 404, 'not found; only /metrics is served\n');
   if (method !== 'GET' && method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
-    return send(response, 405, 'metrics can only be read\n');
+    return send(response, 405, 'method not allowed; use GET or HEAD\n');
   }
   try {
     send(response, 200, await renderMetrics(control), METRICS_TYPE);
   } catch {
-    // Too many questions at once, or the daemon ends.
-    send(response, 503, 'the daemon does not answer: try again\n');
+    // There are too many concurrent requests, or the daemon is shutting down.
+    send(response, 503, 'the daemon is not responding; try again\n');
   }
 }
 

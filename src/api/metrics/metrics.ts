@@ -1,4 +1,4 @@
-/** `GET /metrics`: what a daemon answers to Prometheus. The same text is served on unix sockets and over TCP. */
+/** Renders the response to `GET /metrics`, which is the same on the Unix sockets and over TCP. */
 import type { ReadControl } from '#src/api/operations.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
@@ -10,14 +10,14 @@ type Reading = Pick<ReadControl, 'status' | 'events'>;
 interface EventTally {
   readonly last: number;
   /**
-   * Counts events, oldest first; those that were counted before are passed over. Those up to `earlier` come from former
-   * runs of the daemon: counted again, they would look to Prometheus as if they had happened since the restart.
+   * Counts events, oldest first, and skips those already counted. Events up to `earlier` come from previous runs of the
+   * daemon and are not counted, because Prometheus would attribute them to the time since the restart.
    */
   count(events: readonly ClusterEvent[], earlier?: number): void;
   metrics(): readonly Metric[];
 }
 
-/** One for all that read from the same place: a counter must not go back. */
+/** All readers of one source share a tally, because a counter must never decrease. */
 const tallies = new WeakMap<Reading, EventTally>();
 
 export async function renderMetrics(control: Reading): Promise<string> {
@@ -30,7 +30,7 @@ export async function renderMetrics(control: Reading): Promise<string> {
 }
 
 function createEventTally(): EventTally {
-  // All names from the beginning: Prometheus does not see the first increase of a series that begins with it.
+  // Every series starts at 0, because Prometheus misses the first increase of a series that appears with it.
   const counts = new Map(EVENT_NAMES.map((name) => [name, 0]));
   let last = 0;
 

@@ -1,4 +1,4 @@
-/** What the status document says, as metrics. Pure. */
+/** Converts the status document to metrics. */
 
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type {
@@ -150,12 +150,12 @@ function phaseSamples({
   );
 }
 
-/** `fences` has the newest first. */
+/** `fences` is sorted newest first. */
 function lastFences(fences: readonly FenceStatus[]): readonly FenceStatus[] {
   return fences.filter(({ node }, index) => fences.findIndex((one) => one.node === node) === index);
 }
 
-/** Heartbeats as this node hears them, like `picket status --timing`. */
+/** The heartbeat timing that this node measures, as in `picket status --timing`. */
 function timingMetrics({ nodes, timing }: StatusDocument): readonly Metric[] {
   const silence = metric(
     'heartbeat_age_seconds',
@@ -205,7 +205,7 @@ function percentiles(
   });
 }
 
-// Services as metrics. Pure. A service has about 17 series, whatever happens to it.
+// A service has about 17 series, regardless of its state.
 
 function serviceMetrics(services: readonly ServiceStatus[]): readonly Metric[] {
   const each = (value: (service: ServiceStatus) => number | boolean): readonly Sample<'service'>[] =>
@@ -240,7 +240,7 @@ function serviceMetrics(services: readonly ServiceStatus[]): readonly Metric[] {
   ];
 }
 
-/** Only the node that runs them tells of them. */
+/** Only the node that runs a resource reports it. */
 function degradedMetrics(degraded: readonly DegradedStatus[] = []): readonly Metric[] {
   return [
     metric(

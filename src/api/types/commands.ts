@@ -42,7 +42,7 @@ const SERVICE_VERBS = [
 export type ServiceVerb = ServiceCommand['verb'];
 export type ServiceCommand = Fields<typeof serviceFields>;
 export const serviceFields = {
-  verb: v.picklist(SERVICE_VERBS, `no such operation on a service; there are ${SERVICE_VERBS.join(', ')}`),
+  verb: v.picklist(SERVICE_VERBS, `unknown service command; use one of ${SERVICE_VERBS.join(', ')}`),
   service: text('`service:web` or `vm:web1`; `web` is short for `service:web`'),
   node: optional(shortText('Target node of enable, relocate and migrate; required for migrate')),
   prefer: optional(shortText('For enable: the node to use if it can run the service')),
@@ -114,7 +114,7 @@ export const FenceTestResult = object({ ...result, paths: list(FencePath) });
 export type ConfirmDownCommand = Fields<typeof confirmDownFields>;
 export const confirmDownFields = {
   node: nodeName,
-  who: shortText('The person who confirms it, for the record'),
+  who: shortText('Name of the operator who confirms the power-off, for the record'),
   althoughPowerIsOn: optional(flag('Required if a fence device reports that the node has power')),
 };
 
@@ -128,10 +128,10 @@ const problems = list(text(), 'Errors and warnings, one line each');
 export type ReloadResult = Infer<typeof ReloadResult>;
 export const ReloadResult = object({ ...outcome, problems });
 
-const NO_TEXT = 'is missing: what stands in cluster.xml';
+const NO_TEXT = 'is missing: the content of cluster.xml';
 export const configFileName = shortText('File name to use in error messages');
 export const changeFields = {
-  who: shortText('The person who changes it, for the record'),
+  who: shortText('Name of the operator who makes the change, for the record'),
   why: optional(shortText('Reason, for the record'), ''),
 };
 
@@ -232,7 +232,7 @@ export interface DrbdPeerHints {
   readonly names: readonly string[];
   /** The peer's replication address; empty if unknown. */
   readonly address: string;
-  /** DRBD 9's number of the peer. */
+  /** The peer's node ID in DRBD 9. */
   readonly peerId?: number;
 }
 
@@ -263,7 +263,7 @@ export const drbdSyncedFields = {
 export type DrbdUseDataCommand = Fields<typeof drbdUseDataFields>;
 export const drbdUseDataFields = {
   resource: drbdResource,
-  node: shortText('The one whose copy of the data counts'),
+  node: shortText('Node whose copy of the data is to be used'),
   who: optional(operatorName, ''),
   dryRun: optional(flag('Only report the obstacles and the risk')),
 };

@@ -33,11 +33,11 @@ const finding = schemaOf<Finding>()(
 export const GuestReport = schemaOf<Report>()(
   object({
     name: text(),
-    uuid: text('Empty if no node knows the guest'),
+    uuid: text('Empty if the guest is not defined on any node'),
     service: nullable(text('Service in cluster.xml; null if Picket does not manage the guest')),
     on: list(
       object({ node: text(), state: oneOf(['running', 'paused', 'off', 'other']), autostart: flag() }),
-      'Nodes on which libvirt knows the guest',
+      'Nodes on which the guest is defined or running',
     ),
     nodes: list(
       object({
@@ -79,12 +79,15 @@ export const guestAddFields = {
   domain: optional(shortText('Failover domain')),
   drbd: optional(names('DRBD resources that hold the disks'), []),
   attributes: optional(
-    described(v.message(attributes, 'must be an object of texts'), 'Additional attributes of `<vm>`'),
+    described(
+      v.message(attributes, 'must be an object with string values'),
+      'Additional attributes of `<vm>`',
+    ),
   ),
   dryRun: optional(flag('Only report what would change'), false),
   force: optional(flag('Add the guest even if a node cannot run it')),
   expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
-  who: shortText('The person who adds it, for the record'),
+  who: shortText('Name of the operator who adds the guest, for the record'),
 };
 
 export type GuestAddResult = Infer<typeof GuestAddResult>;

@@ -1,4 +1,4 @@
-/** All commands that a status document proposes, wherever they stand in it. */
+/** Collects the commands that all parts of a status document propose. */
 import type { Step } from '#src/conditions/step.ts';
 import type { StatusDocument } from './status.ts';
 

@@ -1,4 +1,4 @@
-/** The commands for one service: what each does, in a line, and whether it takes a node. */
+/** The commands for one service, each with a summary and whether it accepts a node. */
 import type { ServiceVerb } from './commands.ts';
 
 export const SERVICE_COMMANDS: readonly (readonly [
@@ -6,13 +6,13 @@ export const SERVICE_COMMANDS: readonly (readonly [
   summary: string,
   takesNode: boolean,
 ])[] = [
-  ['enable', 'start a service where its failover domain wants it, or on NODE', true],
-  ['disable', 'stop a service; it stays down until enabled', false],
-  ['stop', 'stop a service until the cluster changes (a node joins or dies)', false],
-  ['restart', 'stop a service and start it on the same node', false],
-  ['relocate', 'move a service to another node, or to NODE', true],
-  ['migrate', 'move a guest to NODE without stopping it', true],
-  ['convalesce', 'start what is down of a running service (see __independent_subtree)', false],
-  ['freeze', 'leave a service alone: no monitoring, no recovery, no moves', false],
-  ['thaw', 'end freeze', false],
+  ['enable', 'start a service on its preferred node, or on NODE', true],
+  ['disable', 'stop a service until it is enabled again', false],
+  ['stop', 'stop a service until a node joins or fails', false],
+  ['restart', 'restart a service on the same node', false],
+  ['relocate', 'stop a service and start it on another node, or on NODE', true],
+  ['migrate', 'live-migrate a guest to NODE', true],
+  ['convalesce', 'start the stopped resources of a running service (see __independent_subtree)', false],
+  ['freeze', 'suspend monitoring, recovery and relocation of a service', false],
+  ['thaw', 'resume managing a frozen service', false],
 ];

@@ -1,6 +1,6 @@
 /**
- * Compares the attributes of fence devices with their agents' metadata: for `picket check`. An error is what makes the
- * agent refuse every call; all else is a warning. Pure.
+ * Checks the attributes of fence devices against their agents' metadata, for `picket check`. A problem that makes the
+ * agent refuse every call is an error, and any other problem is a warning.
  */
 
 import { oneOf } from '#src/config/attribute-values.ts';
@@ -18,11 +18,11 @@ import {
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import { type AgentMetadata, type AgentParameter, type ParameterNames, parameterNames } from './metadata.ts';
 
-/** Attributes that Picket itself reads: `agent` and `name` of `<fencedevice>`, the others anywhere. */
-const OURS: ReadonlySet<string> = new Set(['name', 'agent', 'action', 'option', 'timeout']);
-/** Attributes that every agent is given, whether or not the file has them. */
+/** Attributes that Picket reads itself: `agent` and `name` in `<fencedevice>`, and the others in any element. */
+const PICKET_ATTRIBUTES: ReadonlySet<string> = new Set(['name', 'agent', 'action', 'option', 'timeout']);
+/** Attributes that Picket passes to every agent, even if cluster.xml omits them. */
 const ALWAYS_GIVEN: ReadonlySet<string> = new Set(['action', 'nodename']);
-/** Attribute names of old versions and other cluster managers, and the present names. */
+/** Maps attribute names from old versions and other cluster managers to the current names. */
 const FORMER: Readonly<Record<string, string>> = {
   hostname: 'ip',
   host: 'ip',
@@ -35,17 +35,17 @@ const FORMER: Readonly<Record<string, string>> = {
   uuid: 'plug',
   privilege: 'privlvl',
 };
-/** Attributes instead of an address: the agent then asks a program of this host. */
+/** Attributes that replace the address, because the agent then calls a local program. */
 const INSTEAD_OF_ADDRESS: readonly string[] = ['managed', 'target'];
 
 /**
- * Reports attributes of a device that its agent does not know, and those that it needs but is not given. `taken`: the
- * agent has said that it needs no more than it is given.
+ * Reports the unsupported and the missing attributes of a device. `isValidated` means that the agent has confirmed that
+ * nothing is missing.
  */
 export function checkAttributes(
   use: DeviceUse,
   metadata: AgentMetadata,
-  taken: boolean,
+  isValidated: boolean,
   problems: Problems,
 ): void {
   const names = parameterNames(metadata);
@@ -53,25 +53,25 @@ export function checkAttributes(
   const templateLabel = `fencedevice "${device.name}"`;
   const label = `device "${device.name}" of node "${node}"`;
   const given = withPresentNames(device.agent, device.attributes);
-  /** Name by which the agent reads an attribute: the present one, where it is given under a dropped one. */
+  /** Returns the name under which the agent receives an attribute, which differs if the configured name is obsolete. */
   const read = (name: string): string =>
     given[name] === undefined ? (presentName(device.agent, name) ?? name) : name;
   const { agent } = device;
   checkElement({ element: template, label: templateLabel, agent, read, names }, problems);
   checkElement({ element, label, agent, read, names }, problems);
-  for (const parameter of taken ? [] : missing(given, names)) {
+  for (const parameter of isValidated ? [] : missing(given, names)) {
     const perNode = parameter === 'plug';
     const all = [...(names.namesOf(parameter) ?? [])].filter((name) => name !== parameter);
     const old = all.length === 0 ? '' : ` (or ${all.map((name) => `"${name}"`).join(', ')})`;
     problems.error(
       perNode ? element : template,
-      `${perNode ? label : templateLabel}: ${device.agent} needs "${parameter}"${old}, which is missing`,
-      perNode ? `which outlet, blade or guest is node "${node}"?` : undefined,
+      `${perNode ? label : templateLabel}: ${device.agent} requires the attribute "${parameter}"${old}`,
+      perNode ? `specify the outlet, blade or guest of node "${node}"` : undefined,
     );
   }
 }
 
-/** The value under any of its names, as the agent takes it: the last one. */
+/** Returns the value of a parameter under any of its names. As in the agent, the last one applies. */
 export function givenValue(
   attributes: Readonly<Record<string, string>>,
   names: ParameterNames,
@@ -84,7 +84,7 @@ export function givenValue(
   return given.at(-1)?.[1];
 }
 
-interface Looked {
+interface ElementCheck {
   readonly element: XmlElement;
   readonly label: string;
   readonly agent: string;
@@ -92,22 +92,26 @@ interface Looked {
   readonly names: ParameterNames;
 }
 
-function checkElement({ element, label, agent, read, names }: Looked, problems: Problems): void {
+function checkElement({ element, label, agent, read, names }: ElementCheck, problems: Problems): void {
   const seen = new Map<ReadonlySet<string>, XmlAttribute>();
   for (const attribute of element.attributes.values()) {
     const { name } = attribute;
-    if (OURS.has(name) || ALWAYS_GIVEN.has(name)) continue;
+    if (PICKET_ATTRIBUTES.has(name) || ALWAYS_GIVEN.has(name)) continue;
     const group = names.namesOf(read(name));
     const parameter = names.parameter(read(name));
     const nameAt: Place = { at: attribute.nameAt, path: element.path };
     if (group === undefined || parameter === undefined) {
-      problems.warning(nameAt, `${label}: ${agent} knows no attribute "${name}"`, hintFor(name, names));
+      problems.warning(
+        nameAt,
+        `${label}: ${agent} does not support the attribute "${name}"`,
+        hintFor(name, names),
+      );
       continue;
     }
     const before = seen.get(group);
     if (before !== undefined) {
-      const message = `${label}: "${before.name}" and "${name}" are two names of one thing`;
-      problems.warning(nameAt, message, `what "${name}" says counts, as it comes last; keep one of them`);
+      const message = `${label}: "${before.name}" and "${name}" are aliases of the same attribute`;
+      problems.warning(nameAt, message, `"${name}" comes last and takes precedence; remove one of them`);
     }
     seen.set(group, attribute);
     checkValue(attribute, parameter, { element, label, agent }, problems);
@@ -124,16 +128,16 @@ function checkValue(
   const shown = isSecretName(name) ? '' : `, not "${value}"`;
   // An administrator's own script may accept what the agents' library refuses.
   const refused = agent.startsWith('/') ? problems.warning : problems.error;
-  const word = value.trim().toLowerCase();
-  const whenEmpty = word === '' ? 'remove it' : undefined;
+  const normalized = value.trim().toLowerCase();
+  const whenEmpty = normalized === '' ? 'remove it' : undefined;
   switch (type) {
     case 'boolean':
-      if (/^(1|yes|on|true|0|no|off|false)$/.test(word)) break;
-      problems.warning(place, `${label}: ${name} must be 1 or 0${shown}`, `${agent} ignores anything else`);
+      if (/^(1|yes|on|true|0|no|off|false)$/.test(normalized)) break;
+      problems.warning(place, `${label}: ${name} must be 1 or 0${shown}`, `${agent} ignores other values`);
       break;
     case 'integer':
     case 'second':
-      if (/^[+-]?\d+$/.test(word)) break;
+      if (/^[+-]?\d+$/.test(normalized)) break;
       refused(
         place,
         `${label}: ${name} must be a whole number${type === 'second' ? ' of seconds' : ''}${shown}`,
@@ -141,41 +145,43 @@ function checkValue(
       );
       break;
     case 'select':
-      if (choices.some((choice) => choice.toLowerCase() === word)) break;
+      if (choices.some((choice) => choice.toLowerCase() === normalized)) break;
       refused(place, `${label}: ${name} must be ${oneOf(choices)}${shown}`, whenEmpty);
       break;
   }
   if (type === 'string' && !isBuiltIn(agent) && readsByLibrary(agent)) {
-    const lost = lostOnTheWay(name, value);
+    const lost = strippedPart(name, value);
     if (lost !== undefined)
-      problems.warning(place, `${label}: ${lost.what}, which ${agent} leaves out`, lost.wayOut);
+      problems.warning(place, `${label}: ${lost.what}, which ${agent} strips`, lost.remedy);
   }
-  if (name === 'delay' && Number(word) > 0) {
-    const hint = 'which of two nodes shoots first is for fence_delay of <fence_daemon>; remove it';
-    problems.warning(place, `${label}: delay="${word}" holds up every fence by ${word} s`, hint);
+  if (name === 'delay' && Number(normalized) > 0) {
+    const hint = 'remove it; fence_delay in <fence_daemon> controls the fence race between two nodes';
+    problems.warning(place, `${label}: delay="${normalized}" delays every fence by ${normalized} s`, hint);
   }
 }
 
-/** Part of a value that does not reach an agent that reads by the library of fence-agents; undefined when all does. */
-function lostOnTheWay(
+/** Describes the part of a value that the fence-agents library would strip, if any. */
+function strippedPart(
   name: string,
   value: string,
-): { readonly what: string; readonly wayOut: string } | undefined {
+): { readonly what: string; readonly remedy: string } | undefined {
   if (value.trimEnd() !== value)
     return {
-      what: `${name} ends with a blank`,
-      wayOut: 'remove it; if it belongs to the value, put that into quotes: &quot;...&quot;',
+      what: `${name} has trailing whitespace`,
+      remedy: 'remove it or, if it is part of the value, quote the value: &quot;...&quot;',
     };
   if (asLibraryReads(value) === value) return undefined;
-  const script = isSecretName(name) ? `, or let a program print it: ${name}_script="/etc/picket/..."` : '';
+  const script = isSecretName(name)
+    ? `, or read the value from a program: ${name}_script="/etc/picket/..."`
+    : '';
   return {
-    what: `${name} stands in quotes`,
-    wayOut: `remove them; if they belong to the value, write them twice${script}`,
+    what: `${name} is enclosed in quotes`,
+    remedy: `remove them or, if they are part of the value, double them${script}`,
   };
 }
 
 function hintFor(name: string, names: ParameterNames): string | undefined {
-  if (name.startsWith('pcmk_')) return 'it is for Pacemaker; remove it';
+  if (name.startsWith('pcmk_')) return 'this attribute is specific to Pacemaker; remove it';
   const former = FORMER[name.toLowerCase()];
   if (former !== undefined && names.parameter(former) !== undefined) return `did you mean "${former}"?`;
   const known = names.current.map((parameter) => parameter.name);
@@ -185,12 +191,12 @@ function hintFor(name: string, names: ParameterNames): string | undefined {
   );
 }
 
-/** Required parameters that are not given, by their new names. */
+/** Returns the current names of the required parameters that are missing. */
 function missing(attributes: Readonly<Record<string, string>>, names: ParameterNames): readonly string[] {
   const given = (parameter: string): boolean => (givenValue(attributes, names, parameter) ?? '') !== '';
   const needed = names.current.filter(({ name, required }) => required && !ALWAYS_GIVEN.has(name));
   const absent = needed.map(({ name }) => name).filter((name) => !given(name));
-  // In the agents' library the plug may be the address; then neither is called required.
+  // The agents' library can use the plug as the address, so its metadata marks neither as required.
   if (names.parameter('port_as_ip') !== undefined && !absent.includes('ip')) {
     if (!given('ip') && !(given('port_as_ip') && given('plug'))) absent.unshift('ip');
   }

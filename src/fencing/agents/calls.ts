@@ -33,7 +33,7 @@ export async function callAgent(
 export type DeviceCheck =
   | {
       readonly ok: true;
-      /** Undefined when the agent can't tell. */
+      /** Undefined if the agent cannot read the power state. */
       readonly power: 'on' | 'off' | undefined;
       readonly ms: Millis;
     }
@@ -41,9 +41,9 @@ export type DeviceCheck =
   | { readonly ok: false; readonly reason: string; readonly ms: Millis };
 
 /**
- * Asks the device by `status`, or by `monitor` when the agent says that it has no status. Changes nothing on the
- * device. Never rejects; settles within twice the device's timeout. With the daemon's catalog it also fetches the
- * metadata that a failover will need.
+ * Checks the device with `status`, or with `monitor` if the agent does not support `status`. Changes nothing on the
+ * device. Never rejects, and settles within twice the device's timeout. If the daemon's catalog is passed, this also
+ * caches the metadata that a failover will need.
  */
 export async function checkDevice(
   ports: AgentPorts & { readonly catalog?: AgentCatalog },
@@ -64,21 +64,21 @@ export async function checkDevice(
   }
 }
 
-/** Result of the test on one node. Plain data: it travels to the coordinator. */
+/** The test result from one node. It is plain data because it is sent to the coordinator. */
 export interface DeviceTest extends DeviceDetails {
   readonly device: string;
   readonly method: string;
-  /** Whether the login worked and the device told its status. */
+  /** Whether the login succeeded and the device reported its status. */
   readonly ok: boolean;
-  /** Reason when not ok; else empty. */
+  /** The reason for a failure; otherwise empty. */
   readonly why: string;
-  /** Undefined when the device can't tell. */
+  /** Undefined if the device cannot read the power state. */
   readonly power: 'on' | 'off' | undefined;
   /** How long the `status` call took. */
   readonly ms: Millis;
 }
 
-/** Tests a device without switching it. Never rejects; settles within twice the device's timeout and a minute. */
+/** Tests a device without switching the power. Never rejects; settles within twice its timeout plus a minute. */
 export async function testDevice(
   ports: AgentPorts & { readonly catalog?: AgentCatalog },
   { label, method, device }: ListedDevice,

@@ -1,4 +1,4 @@
-/** Remembers the metadata of each fence agent, so that a failover need not ask. One catalog for the whole daemon. */
+/** Caches the metadata of each fence agent for the whole daemon, so that a failover does not have to fetch it. */
 
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
@@ -7,23 +7,23 @@ import { type AgentMetadata, parseMetadata } from './metadata.ts';
 
 export interface AgentCatalog {
   /**
-   * Metadata of an agent. Undefined when it gives none, which is remembered for a minute, or has given none within 5 s.
-   * Never rejects. An agent that takes longer is waited for in the background: right after a boot the first start of
-   * Python takes its time.
+   * Returns an agent's metadata, or undefined if the agent provides none (cached for a minute) or takes more than 5 s.
+   * A slow query continues in the background, because the first start of Python after a boot can take a long time.
+   * Never rejects.
    */
   metadata(agent: string): Promise<AgentMetadata | undefined>;
 }
 
 const METADATA_TIMEOUT: Millis = 5_000;
-const PATIENT_TIMEOUT: Millis = 60_000;
-const ASK_AGAIN_AFTER: Millis = 60_000;
+const BACKGROUND_TIMEOUT: Millis = 60_000;
+const RETRY_AFTER: Millis = 60_000;
 
 interface Entry {
   readonly answer: Promise<AgentMetadata | undefined>;
-  /** Monotonic ms after which the agent is asked again; undefined while asking, or when the answer stands. */
+  /** When to query the agent again, in monotonic ms; undefined during a query and after a successful one. */
   staleAt: Millis | undefined;
-  /** Callers wait until then and no longer, monotonic ms. */
-  readonly patientUntil: Millis;
+  /** The deadline for callers, in monotonic ms. */
+  readonly waitUntil: Millis;
 }
 
 export function createAgentCatalog(ports: ProgramPorts): AgentCatalog {
@@ -33,20 +33,20 @@ export function createAgentCatalog(ports: ProgramPorts): AgentCatalog {
   function entryOf(agent: string): Entry {
     const known = entries.get(agent);
     if (known !== undefined && (known.staleAt === undefined || clock.now() < known.staleAt)) return known;
-    const answer = ask(ports, agent);
-    const entry: Entry = { answer, staleAt: undefined, patientUntil: clock.now() + METADATA_TIMEOUT };
+    const answer = fetchMetadata(ports, agent);
+    const entry: Entry = { answer, staleAt: undefined, waitUntil: clock.now() + METADATA_TIMEOUT };
     entries.set(agent, entry);
     void answer.then((metadata) => {
-      if (metadata === undefined) entry.staleAt = clock.now() + ASK_AGAIN_AFTER;
+      if (metadata === undefined) entry.staleAt = clock.now() + RETRY_AFTER;
     });
     return entry;
   }
 
   return {
     metadata(agent) {
-      const { answer, patientUntil } = entryOf(agent);
+      const { answer, waitUntil } = entryOf(agent);
       const { promise, resolve } = Promise.withResolvers<AgentMetadata | undefined>();
-      const giveUp = clock.after(Math.max(0, patientUntil - clock.now()), () => resolve(undefined));
+      const giveUp = clock.after(Math.max(0, waitUntil - clock.now()), () => resolve(undefined));
       void answer.then((metadata) => {
         giveUp();
         resolve(metadata);
@@ -56,13 +56,13 @@ export function createAgentCatalog(ports: ProgramPorts): AgentCatalog {
   };
 }
 
-/** Result of asking an agent for its metadata. `missing`: the agent can't be run here. */
+/** The result of a metadata query. `missing` means that the agent cannot be run on this host. */
 export type AgentDescription =
   | { readonly kind: 'described'; readonly metadata: AgentMetadata }
   | { readonly kind: 'missing'; readonly reason: string }
   | { readonly kind: 'silent'; readonly reason: string };
 
-/** Runs the agent once. Never rejects; settles within `timeout` and what it takes to kill it. */
+/** Runs the agent once. Never rejects, and settles within `timeout` plus the time needed to kill the agent. */
 export async function describeAgent(
   ports: ProgramPorts,
   agent: string,
@@ -75,11 +75,11 @@ export async function describeAgent(
     return { kind: answer.failure === 'missing' ? 'missing' : 'silent', reason: answer.reason };
   }
   const metadata = answer.kind === 'ok' ? parseMetadata(answer.text) : undefined;
-  if (metadata === undefined) return { kind: 'silent', reason: 'what it prints is no metadata' };
+  if (metadata === undefined) return { kind: 'silent', reason: 'its output is not valid metadata' };
   return { kind: 'described', metadata };
 }
 
-async function ask(ports: ProgramPorts, agent: string): Promise<AgentMetadata | undefined> {
-  const description = await describeAgent(ports, agent, PATIENT_TIMEOUT);
+async function fetchMetadata(ports: ProgramPorts, agent: string): Promise<AgentMetadata | undefined> {
+  const description = await describeAgent(ports, agent, BACKGROUND_TIMEOUT);
   return description.kind === 'described' ? description.metadata : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Asks the fence agents, for `picket check`: are they here, can they prove a fence, do they take the attributes that
- * the file gives. Runs agents, but contacts no device: only `metadata` and `validate-all` are called.
+ * Verifies for `picket check` that the fence agents are installed, can confirm a fence and accept the configured
+ * attributes. Only `metadata` and `validate-all` are called, so no device is contacted.
  */
 
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
@@ -19,15 +19,15 @@ export interface AgentCheckPorts extends ProgramPorts {
   readonly exists: (path: string) => Promise<boolean>;
 }
 
-/** Agents run at once: each takes 10 to 600 ms, most of it computing. */
-const AT_A_TIME = 4;
+/** Each agent takes 10 to 600 ms, mostly of CPU time. */
+const CONCURRENCY = 4;
 const VALIDATE_TIMEOUT: Millis = 10_000;
-/** Whether an agent may be started only to see what it is: a file could name any program, `reboot` for one. */
+/** Whether it is safe to run an agent only for its metadata. cluster.xml could name any program, even `reboot`. */
 export function mayBeAsked(agent: string): boolean {
   return agent.slice(agent.lastIndexOf('/') + 1).startsWith('fence_');
 }
 
-/** Checks all devices' agents: at most 16 s for each four agents and each four devices. Only `exists` may reject. */
+/** Takes at most 16 s for every four agents and every four devices. Rejects only if `exists` does. */
 export async function checkAgents(
   uses: readonly DeviceUse[],
   ports: AgentCheckPorts,
@@ -44,7 +44,7 @@ export async function checkAgents(
     const description = described.get(device.agent);
     return description?.kind === 'described' && description.metadata.actions.has('validate-all');
   };
-  // Any other agent might take an action that it does not know for a reboot: it has to name that one first.
+  // Other agents might treat an unknown action as a reboot, so they must declare `validate-all` first.
   const isSafe = ({ device }: DeviceUse): boolean => usesLibrary(device.agent);
   const [early] = await Promise.all([validateAll(uses.filter(isSafe), ports), describing]);
   const late = await validateAll(
@@ -67,7 +67,7 @@ export async function checkAgents(
   }
 }
 
-/** Place of the attribute that names the agent. */
+/** Returns the position of the attribute that names the agent. */
 function agentPlace({ template }: DeviceUse): Place {
   return { at: template.attributes.get('agent')?.at ?? template.at, path: template.path };
 }
@@ -78,12 +78,12 @@ function reportAgent(use: DeviceUse, description: AgentDescription | undefined, 
   const warn = (message: string, hint?: string): void => {
     problems.warning(agentPlace(use), `${label}: ${message}`, hint);
   };
-  // Reported already when the file was read.
+  // The parser has already reported this agent.
   if (idleAgent(agent) !== undefined) return;
   if (description === undefined) {
     warn(
-      `${agent} is not asked what it can do, since its name does not begin with fence_`,
-      'it must know off and status; try it by hand: picket fence NODE',
+      `${agent} was not checked because its name does not begin with fence_`,
+      'it must support off and status; test it manually with picket fence NODE',
     );
     return;
   }
@@ -93,27 +93,27 @@ function reportAgent(use: DeviceUse, description: AgentDescription | undefined, 
       return;
     case 'silent':
       warn(
-        `${agent} gives no metadata: its attributes can't be checked (${description.reason})`,
-        'it is taken to know off, on and status',
+        `cannot check the attributes because ${agent} provides no metadata (${description.reason})`,
+        'Picket assumes that it supports off, on and status',
       );
       return;
     case 'described': {
       const { actions } = description.metadata;
       if (use.unfences === true) {
-        if (!actions.has('on')) warn(`${agent} can't turn on: it gives a node nothing back`);
+        if (!actions.has('on')) warn(`${agent} does not support the on action, so it cannot unfence a node`);
         return;
       }
       if (!actions.has('off') && !actions.has('reboot')) {
-        warn(`${agent} can neither turn off nor reboot: it fences nobody`);
+        warn(`${agent} supports neither off nor reboot, so it cannot fence a node`);
       } else if (!actions.has('off')) {
         warn(
-          `${agent} can only reboot: whether the node really went off can't be proven, and its word is taken`,
-          'prefer an agent that knows off and status',
+          `${agent} can only reboot, so Picket must trust it without verifying that the node powered off`,
+          'prefer an agent that supports off and status',
         );
       } else if (!actions.has('status')) {
         warn(
-          `${agent} can't read the power: that the node is off can't be proven, and its word is taken`,
-          'prefer an agent that knows status',
+          `${agent} cannot read the power state, so Picket must trust it without verifying that the node is off`,
+          'prefer an agent that supports status',
         );
       }
     }
@@ -135,7 +135,7 @@ async function checkPrograms(
     if (to.programs.has(path)) continue;
     to.programs.add(path);
     if (await to.ports.exists(path)) continue;
-    const message = `fencedevice "${name}": ${agent} needs ${path}, which is not on this host`;
+    const message = `fencedevice "${name}": ${agent} requires ${path}, which is not installed on this host`;
     to.problems.warning(agentPlace(use), message, `apt-get install ${packageName}`);
   }
 }
@@ -143,8 +143,8 @@ async function checkPrograms(
 type Validation = { readonly kind: 'taken' } | { readonly kind: 'refused'; readonly reason: string };
 
 /**
- * Lets each agent validate the attributes, all together. Results by `keyOf`; none for agents that can't be asked. An
- * agent knows better than its metadata what it needs: that calls the plug of a DRAC required, which only a chassis has.
+ * Has the agents validate their attributes concurrently, and returns the results by `keyOf`, omitting missing agents.
+ * This is more accurate than the metadata, which requires a plug for every DRAC although only a chassis has one.
  */
 async function validateAll(
   uses: readonly DeviceUse[],
@@ -162,10 +162,10 @@ async function validateAll(
   return validated;
 }
 
-/** Attributes of which the library only asks whether they are given. */
+/** Attributes for which the library only checks whether they are set. */
 const FREE_TEXT: ReadonlySet<string> = new Set(['ip', 'ipaddr', 'login', 'username', 'passwd', 'password']);
 
-/** Devices with the same key get the same answer: the like BMCs of sixteen nodes are one question. */
+/** Devices with the same key get the same result, so the identical BMCs of 16 nodes need only one call. */
 function keyOf({ device: { agent, attributes } }: DeviceUse): string {
   const isFree = (name: string): boolean => usesLibrary(agent) && FREE_TEXT.has(name);
   const given = Object.entries(attributes).map(([name, value]) => [
@@ -181,12 +181,9 @@ function reportRefusal(
   problems: Problems,
 ): void {
   const { agent, name } = use.device;
-  // A program that is missing on this host may be there on another; a missing password is missing everywhere.
+  // A program that is missing here may exist on another host, but a missing password is missing everywhere.
   const report = /You have to/.test(reason) ? problems.error : problems.warning;
-  report(
-    use.element,
-    `device "${name}" of node "${use.node}": ${agent} does not take what it is given: ${reason}`,
-  );
+  report(use.element, `device "${name}" of node "${use.node}": ${agent} rejected its attributes (${reason})`);
 }
 
 function countErrors({ list }: Problems): number {
@@ -198,5 +195,5 @@ async function each<T>(items: readonly T[], work: (item: T) => Promise<void>): P
   const worker = async (): Promise<void> => {
     for (let item = waiting.shift(); item !== undefined; item = waiting.shift()) await work(item);
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, worker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }

@@ -1,14 +1,14 @@
-/** The fence devices of a node, each once, with a name that tells one outlet of a power switch from another. Pure. */
+/** Lists the distinct fence devices of a node, with labels that distinguish the outlets of a power switch. */
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 
 export interface ListedDevice {
-  /** `ipmi_n02`; `pdu (port 7)` where a node has more than one outlet of it. */
+  /** For example `ipmi_n02`, or `pdu (port 7)` if the node uses several outlets of the device. */
   readonly label: string;
   readonly method: string;
   readonly device: FenceDevice;
 }
 
-/** Fence devices of a node in the order of the file. Lines that differ only in the action (off, then on) are one. */
+/** Returns a node's fence devices in file order. Entries that differ only in their action are merged. */
 export function fenceDevices({ fence }: Pick<NodeConfig, 'fence'>): readonly ListedDevice[] {
   const all = fence.flatMap(({ name, devices }) => devices.map((device) => ({ method: name, device })));
   const unique = all.filter(
@@ -24,7 +24,7 @@ export function sameDevice(a: FenceDevice, b: FenceDevice): boolean {
   return a.name === b.name && JSON.stringify(a.attributes) === JSON.stringify(b.attributes);
 }
 
-/** Names of attributes that say which outlet, guest or blade of a device is meant, new and old. */
+/** The current and old names of the attribute that selects an outlet, guest or blade. */
 export const PLUG_ATTRIBUTES: readonly string[] = ['plug', 'port'];
 
 function outlet({ attributes }: FenceDevice): string {
@@ -32,7 +32,7 @@ function outlet({ attributes }: FenceDevice): string {
   return name === undefined ? 'with other attributes' : `${name} ${attributes[name]}`;
 }
 
-/** Methods that use a fence device: all but the one by which its own watchdog resets the node. */
+/** Returns the methods that use a fence device, which excludes self-fencing by watchdog. */
 export function deviceMethods(node: Pick<NodeConfig, 'fence'> | undefined): readonly FenceMethod[] {
   return (node?.fence ?? []).filter(({ self }) => self !== true);
 }

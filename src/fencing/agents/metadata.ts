@@ -1,4 +1,4 @@
-/** Reads the metadata of a fence agent (`action=metadata`): which actions and parameters it knows. */
+/** Parses the metadata of a fence agent (`action=metadata`), which lists its actions and parameters. */
 import { SaxesParser } from 'saxes';
 
 export interface AgentMetadata {
@@ -10,23 +10,23 @@ export interface AgentMetadata {
 
 export interface AgentParameter {
   readonly name: string;
-  /** Whether the agent calls it required; an old and a new name of one parameter both say it. */
+  /** Whether the agent requires the parameter. Its old and current names both have this flag. */
   readonly required: boolean;
-  /** `string`, `integer`, `second`, `boolean`, `select`; '' when it does not say. */
+  /** `string`, `integer`, `second`, `boolean` or `select`; empty if unspecified. */
   readonly type: string;
-  /** Choices of a `select`. */
+  /** The choices of a `select`. */
   readonly choices: readonly string[];
   readonly default: string | undefined;
-  /** Old name of this parameter. */
+  /** The old name of this parameter. */
   readonly obsoletes: string | undefined;
   readonly deprecated: boolean;
-  /** Spelling on a command line, the same for all names of one parameter; '' when it has none. */
+  /** The command-line option, which all aliases of a parameter share; empty if there is none. */
   readonly option: string;
 }
 
 type Draft = { -readonly [K in keyof AgentParameter]: AgentParameter[K] } & { choices: string[] };
 
-/** Undefined for anything that is not the `<resource-agent>` document of the fence agent API. Never throws. */
+/** Returns undefined unless the input is a `<resource-agent>` document of the fence agent API. Never throws. */
 export function parseMetadata(xml: string): AgentMetadata | undefined {
   const actions = new Set<string>();
   const parameters = new Map<string, Draft>();
@@ -85,7 +85,7 @@ function parameter(name: string, attributes: Readonly<Record<string, string>>): 
 }
 
 export interface ParameterNames {
-  /** All names of the parameter that this one means; undefined when the agent knows no such. */
+  /** Returns all aliases of the attribute, or undefined if the agent does not support it. */
   namesOf(attribute: string): ReadonlySet<string> | undefined;
   parameter(attribute: string): AgentParameter | undefined;
   /** The parameters under their new names, in the agent's order. */

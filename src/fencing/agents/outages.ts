@@ -1,6 +1,6 @@
 /**
  * Tracks fence devices that have failed since they last reported "on". A BMC that has just restarted can report "off" for a
- * running host and discard power commands, so its "off" counts only once it has been stable for some time.
+ * running host and discard power commands, so its "off" is trusted only once it has been stable for some time.
  */
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentAction, AgentAnswer } from '#src/fencing/drivers/driver.ts';
@@ -13,11 +13,11 @@ const CAUSED_WITHIN: Millis = 60_000;
 /** An agent that fails a command this quickly has probably reached its device. The reading that follows shows whether it has. */
 const PROMPT: Millis = 2_000;
 
-/** `trusted`: an "off" counts. `failed`: it would not. `settling`: the device reports "off", but not for long enough yet. */
+/** `trusted`: an "off" is accepted. `failed`: it is not. `settling`: the device has not reported "off" long enough. */
 export type Trust = 'trusted' | 'failed' | 'settling';
 
 export interface Outages {
-  /** Records the answer of a call. */
+  /** Records the result of a call. */
   record(action: AgentAction, answer: AgentAnswer): void;
   trust(): Trust;
 }

@@ -1,10 +1,10 @@
-/** Where fence agents, and the programs that they call, come from on Debian: for `picket check`. */
+/** The Debian packages that provide fence agents and the programs that they call, for `picket check`. */
 
 import { didYouMean } from '#src/config/suggest.ts';
 import { BUILT_IN } from '#src/fencing/drivers/select.ts';
 import type { AgentMetadata } from './metadata.ts';
 
-/** All of Debian's fence-agents 4.12; `fence_` left out. */
+/** All agents in Debian's fence-agents 4.12, without the `fence_` prefix. */
 const FENCE_AGENTS: ReadonlySet<string> = new Set(
   (
     'ack_manual aliyun alom amt apc apc_snmp aws azure_arm bladecenter brocade cdu cisco_mds cisco_ucs ' +
@@ -18,7 +18,7 @@ const FENCE_AGENTS: ReadonlySet<string> = new Set(
     .split(' ')
     .map((name) => `fence_${name}`),
 );
-/** Those of them that are not written on its Python library. */
+/** The agents in that package that do not use its Python library. */
 const WITHOUT_LIBRARY: ReadonlySet<string> = new Set([
   'fence_ack_manual',
   'fence_kdump',
@@ -31,25 +31,25 @@ const OTHER_PACKAGES: ReadonlyMap<string, string> = new Map([
   ['fence_sanlock', 'fence-sanlock'],
 ]);
 
-/** Agents of RHEL 4 to 6 that fence-agents has no more, `fence_` left out, and what does their job today. */
+/** Agents from RHEL 4 to 6 that fence-agents has dropped, without the `fence_` prefix, and their replacements. */
 const DROPPED: Readonly<Record<string, string | undefined>> = {
   ...Object.fromEntries(
     'baytech bullpap cpint egenera mcdata na nss_wrapper rackswitch rps10 vixel xcat'
       .split(' ')
       .map((name) => [name, undefined]),
   ),
-  bladecenter_snmp: 'fence_ibmblade does its job',
-  zvm: 'fence_zvmip does its job',
+  bladecenter_snmp: 'use fence_ibmblade instead',
+  zvm: 'use fence_zvmip instead',
 };
 
-/** Whether the library of fence-agents reads the agent's input: that refuses an action which it does not know. */
+/** Whether the agent uses the fence-agents library, which rejects unknown actions. */
 export function usesLibrary(agent: string): boolean {
   return FENCE_AGENTS.has(agent) && !WITHOUT_LIBRARY.has(agent);
 }
 
-/** Advice for an agent that can't be run. */
+/** Returns a remedy for an agent that cannot be run. */
 export function installHint(agent: string): string {
-  if (agent.startsWith('/')) return 'is the path right, and is it executable?';
+  if (agent.startsWith('/')) return 'check that the path is correct and the file is executable';
   const other = OTHER_PACKAGES.get(agent);
   if (other !== undefined) return `apt-get install ${other}`;
   if (FENCE_AGENTS.has(agent)) {
@@ -57,12 +57,12 @@ export function installHint(agent: string): string {
   }
   const name = agent.replace(/^fence_/, '');
   if (Object.hasOwn(DROPPED, name)) {
-    const today = DROPPED[name] ?? 'copy it from the old host, and name its absolute path';
-    return `fence-agents has dropped it: ${today}`;
+    const today = DROPPED[name] ?? 'copy it from the old host and specify its absolute path';
+    return `fence-agents no longer includes this agent; ${today}`;
   }
   const builtIn = BUILT_IN.map((driver) => driver.agent);
   const near = didYouMean(agent, [...builtIn, ...FENCE_AGENTS, ...OTHER_PACKAGES.keys()]);
-  return near ?? 'it is none of fence-agents; name an absolute path if it is your own';
+  return near ?? 'this agent is not part of fence-agents; for a custom agent, specify its absolute path';
 }
 
 export interface NeededProgram {
@@ -70,7 +70,7 @@ export interface NeededProgram {
   readonly package: string;
 }
 
-/** Parameters that hold the path of a program which the agent can't do without. */
+/** Parameters that hold the path of a program that the agent requires. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   ipmitool_path: 'ipmitool',
   snmpget_path: 'snmp',
@@ -80,10 +80,10 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   mpathpersist_path: 'multipath-tools',
   powerman_path: 'powerman',
 };
-/** Agents that call gnutls-cli; others only have the parameter along with that of ssl. */
+/** Agents that call gnutls-cli. The others only inherit the parameter with `ssl`. */
 const GNUTLS_AGENTS: ReadonlySet<string> = new Set(['fence_ilo', 'fence_ilo2']);
 
-/** Programs that an agent calls, but its package lacks. `value`: what the file gives for a parameter, by any name. */
+/** Returns the external programs that an agent calls. `value` looks up a configured parameter under any alias. */
 export function neededPrograms(
   { name, parameters }: AgentMetadata,
   value: (parameter: string) => string | undefined,

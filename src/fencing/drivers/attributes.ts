@@ -17,19 +17,19 @@ const BY_AGENT: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   fence_ipdu: SNMP,
   fence_tripplite_snmp: SNMP,
 };
-/** Names under any of which the present attribute may be given already. */
+/** The aliases under which the current attribute may already be set. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {
   ip: ['ip', 'ipaddr'],
   plug: ['plug', 'port'],
   ipport: ['ipport'],
 };
 
-/** Present name of a dropped attribute; undefined when this agent never had another name for it, or still knows it. */
+/** Returns the current name of an attribute that this agent has dropped, or undefined for any other attribute. */
 export function presentName(agent: string, attribute: string): string | undefined {
   return BY_AGENT[agent]?.[attribute];
 }
 
-/** Gives dropped attributes their present names. One that is also given under its present name is left alone. */
+/** Renames dropped attributes, unless they are also set under their current names. */
 export function withPresentNames(
   agent: string,
   attributes: Readonly<Record<string, string>>,
@@ -47,7 +47,7 @@ export function readsByLibrary(agent: string): boolean {
   return !programOf(agent).startsWith('/');
 }
 
-/** The value as the library reads it: without blanks at the end of the line, then without one pair of quotes. */
+/** Returns the value as the library reads it, which strips trailing whitespace and then one pair of quotes. */
 export function asLibraryReads(value: string): string {
   return value.trimEnd().replace(/^"(.*)"$/, '$1');
 }

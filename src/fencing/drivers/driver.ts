@@ -85,17 +85,17 @@ export interface LocalBmc {
   guid(files: Pick<Files, 'stat'>, commands: Commands): Promise<string | undefined>;
 }
 
-/** Actions that an agent answers without its device. */
+/** Actions that do not contact the device. */
 export type AgentQuestion = 'metadata' | 'validate-all';
 
 export type AgentAction = 'off' | 'on' | 'status' | 'monitor' | 'reboot' | AgentQuestion;
 
-/** What it takes to run an agent that is a program. */
+/** The ports needed to run an external agent. */
 export interface ProgramPorts {
   readonly commands: Commands;
   readonly clock: Clock;
   readonly log: Log;
-  /** Told each agent's process group as soon as it runs, so that it can be noted on disk. */
+  /** Called with each agent's process group as soon as it starts, so that it can be recorded on disk. */
   readonly agentStarted?: (process: ProcessId) => void;
 }
 
@@ -107,23 +107,23 @@ export interface AgentPorts extends ProgramPorts {
 }
 
 export type AgentFailure =
-  /** The program does not exist, or can't be run. */
+  /** The program does not exist or cannot be run. */
   | 'missing'
-  /** The agent did not end within the device's timeout; it and its children were killed. What it did is unknown. */
+  /** The agent timed out, and was killed with its children. Its effect is unknown. */
   | 'timeout'
-  /** The device gave no sign of life, so it was told nothing. */
+  /** The device did not respond at all, so no command was sent. */
   | 'silent'
-  /** The agent refused, or its attributes can't be given to it. */
+  /** The agent refused the action, or its attributes cannot be passed to it. */
   | 'refused'
-  /** The answer contradicts itself or is not in the protocol. */
+  /** The response is inconsistent or violates the protocol. */
   | 'garbage'
   | 'signal'
   | 'cancelled';
 
 export type Answer =
-  /** Success of any action but status; `text` is standard output. `readOff`: the agent read "off" after the order. */
+  /** Any action except status succeeded. `text` is standard output. `readOff`: the agent then read "off". */
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
-  /** Power as read by status. */
+  /** The power state that status returned. */
   | { readonly kind: 'power'; readonly on: boolean }
   /** `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach the device. */
   | {
@@ -136,7 +136,7 @@ export type Answer =
 /** An answer with the duration of its call. */
 export type AgentAnswer = Answer & { readonly ms: Millis };
 
-/** Where agents are looked for when the device names no absolute path. */
+/** The search path for agents that are not given as an absolute path. */
 export const AGENT_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
 export type Failed = Extract<Answer, { readonly kind: 'failed' }>;
@@ -145,7 +145,7 @@ export function failed(failure: AgentFailure, reason: string): Failed {
   return { kind: 'failed', failure, reason };
 }
 
-export const CALLED_OFF = failed('cancelled', 'called off');
+export const CALLED_OFF = failed('cancelled', 'canceled');
 
 /** Runs a program in the environment of fence agents, and reports its process to `agentStarted`. */
 export function runTool(
@@ -165,5 +165,5 @@ export function logAnswer(
   answer: Answer,
 ): void {
   const shown = answer.kind === 'ok' ? { ...answer, text: '' } : answer;
-  log.debug({ device: device.name, agent: device.agent, action, node, ...shown }, 'fence agent answered');
+  log.debug({ device: device.name, agent: device.agent, action, node, ...shown }, 'fence agent result');
 }

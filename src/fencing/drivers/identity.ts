@@ -1,8 +1,8 @@
-/** Compares GUIDs and serial numbers: is a fence device built into the machine that it is said to switch? Pure. */
+/** Compares GUIDs and serial numbers to verify that a fence device is built into the node that it should fence. */
 
-/** Identity of a machine, from inside or from its BMC. Values that can't tell machines apart are left out. */
+/** The identity of a machine, as read by the host or its BMC. Placeholder values are omitted. */
 export interface Identity {
-  /** 32 lower-case hex digits each, in whatever order the bytes came. */
+  /** Each has 32 lowercase hex digits, in the byte order in which it was received. */
   readonly guids: readonly string[];
   readonly serials: readonly string[];
 }
@@ -15,11 +15,11 @@ export type Belonging =
 export interface KnownIdentity {
   readonly node: string;
   readonly identity: Identity;
-  /** The node has asked its own BMC from inside, so that another GUID means another BMC. */
+  /** The node has queried its own BMC locally, so a different GUID proves a different BMC. */
   readonly fromItsBmc: boolean;
 }
 
-/** Serial numbers that firmware gives where nobody has set one. */
+/** Placeholders that firmware reports if no serial number was set. */
 const PLACEHOLDERS =
   /^(?:|0+|1+|f+|none|n\/?a|null|unknown|default string|not (?:specified|applicable|available)|to be filled by o\.?e\.?m\.?|system serial number|chassis serial number|0?123456789.*|x+|\.+|-+)$/i;
 
@@ -34,8 +34,8 @@ export function identityOf(
 }
 
 /**
- * Whether a device is built into `target`. `seen`: the identity that the device tells; `known`: those of the nodes that
- * could be asked, `target` among them or not.
+ * Determines whether a device is built into `target`. `seen` is the identity that the device reports. `known` holds the
+ * identities of the nodes that could be queried, which may not include `target`.
  */
 export function belongsTo(
   target: string,
@@ -43,7 +43,7 @@ export function belongsTo(
   known: readonly KnownIdentity[],
 ): Belonging {
   if (seen === undefined || seen.guids.length + seen.serials.length === 0) {
-    return { kind: 'unseen', words: 'it tells nothing of the machine that it is in' };
+    return { kind: 'unseen', words: 'the device reports no GUID or serial number' };
   }
   const own = known.find(({ node }) => node === target);
   const byGuid = seen.guids.map((guid) => ({
@@ -55,18 +55,18 @@ export function belongsTo(
     owners: known.filter(({ identity }) => identity.serials.includes(serial)),
   }));
   const isOtherBmc = own?.fromItsBmc === true && byGuid.some(({ owners }) => !owners.includes(own));
-  const otherBmc = { kind: 'no', words: `its GUID is not that of the BMC in ${target}` } as const;
+  const otherBmc = { kind: 'no', words: `its GUID differs from that of the BMC in ${target}` } as const;
   const verdict = judge(target, byGuid) ?? (isOtherBmc ? otherBmc : judge(target, bySerial));
   if (verdict !== undefined) return verdict;
-  if (own === undefined) return { kind: 'unseen', words: `${target} can't be asked who it is` };
+  if (own === undefined) return { kind: 'unseen', words: `cannot query the identity of ${target}` };
   const ambiguous = [...byGuid, ...bySerial].find(({ owners }) => owners.length > 1);
   if (ambiguous !== undefined) {
     const nodes = ambiguous.owners.map(({ node }) => node).join(' and ');
     return { kind: 'unseen', words: `${nodes} have the ${ambiguous.words}` };
   }
   if (own.identity.guids.length + own.identity.serials.length === 0)
-    return { kind: 'unseen', words: `${target} does not know its own serial number` };
-  return { kind: 'unseen', words: `what it says fits nothing that ${target} knows of itself` };
+    return { kind: 'unseen', words: `${target} reports no GUID or serial number` };
+  return { kind: 'unseen', words: `the device reports no GUID or serial number that matches ${target}` };
 }
 
 /** An identifier that the device reports, and the nodes that have it. */
@@ -81,13 +81,13 @@ function judge(target: string, matches: readonly Match[]): Belonging | undefined
     owner === undefined || more.length > 0 ? [] : [{ words, node: owner.node }],
   );
   const other = unique.find(({ node }) => node !== target);
-  if (other !== undefined) return { kind: 'no', words: `it is that of ${other.node}: ${other.words}` };
+  if (other !== undefined) return { kind: 'no', words: `it belongs to ${other.node} (${other.words})` };
   return unique[0] && { kind: 'yes', words: unique[0].words };
 }
 
 /**
- * Whether two GUIDs are the same 16 bytes, in any of the orders in which they are printed: IPMI 2.0 (20.8) sends a GUID
- * backwards, SMBIOS (7.2.1) has its first three fields little-endian, and tools differ in what they undo.
+ * Compares two GUIDs in every byte order in which they are printed. IPMI 2.0 (20.8) reverses a GUID, SMBIOS (7.2.1)
+ * stores its first three fields little-endian, and tools differ in which of these they convert.
  */
 function sameGuid(a: string, b: string): boolean {
   return [b, backwards(b), mixed(b), mixed(backwards(b)), backwards(mixed(b))].includes(a);

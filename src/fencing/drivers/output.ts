@@ -7,72 +7,66 @@ import type { Millis } from '#src/host/ports.ts';
 
 const LONGEST_LINE = 300;
 
-/** Python's and the agents' library's chatter, also on success; never the reason of a failure. */
+/** Messages that Python and the agents' library also print on success. They never explain a failure. */
 const NOISE: readonly RegExp[] = [
   /\b\w*Warning: /,
   /^Traceback /,
   /Parse error: Ignoring unknown option/,
   /Please use '-h' for usage/,
-  /: validate-all failed/, // the line before says why
+  /: validate-all failed/, // The preceding line has the reason.
   /^(?:[-\d]+ [\d:,.]+ )?(?:DEBUG|INFO)\b/,
 ];
 
-/** Prefix that the library puts before each message: a time, a level, a logger. */
+/** The prefix that the library adds to each message, with a time, a level and a logger. */
 const PREFIX = /^(?:[-\d]+ [\d:,.]+ )?(?:(?:ERROR|CRITICAL|WARNING)(?::root)?: ?)?(?:Failed: )?/;
 
-/** Messages that need a second sentence to be understood. */
+/** Messages that need an explanation. */
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Unable to obtain correct plug status/,
-    'most often a wrong user name or password; else a wrong plug, or a privilege too low',
+    'usually a wrong user name or password; otherwise a wrong plug or insufficient privileges',
   ],
   [
     /Unable to connect\/login|Login failed|Unable to establish/i,
-    'wrong user name or password, or the device does not answer',
+    'wrong user name or password, or the device does not respond',
   ],
-  [/Connection timed out/, 'no answer: check address, port and cable, from this node'],
-  [
-    /Timed out waiting to power OFF/,
-    'the power stayed on: the device refused the order, or took it and did nothing',
-  ],
+  [/Connection timed out/, 'check the address, the port and the cable from this node'],
+  [/Timed out waiting to power OFF/, 'the power stayed on because the device refused or ignored the command'],
   [/^Failed object: /, 'the device has no such outlet, or this user or community may not switch it'],
-  [/Timeout: No Response from/, 'no answer: check address and cable, and the community or the user'],
-  [/Unable to get PowerState/, 'most often a wrong user name or password; else systems_uri names no system'],
+  [/Timeout: No Response from/, 'no answer; check the address, the cable, and the community or user'],
+  [/Unable to get PowerState/, 'usually a wrong user name or password; otherwise a wrong systems_uri'],
   [
     /not found or was not executable|ool not found|Cannot run command/,
-    'a program that the agent calls is not installed: picket check names its package',
+    'a program that the agent requires is not installed; picket check shows its package',
   ],
   [
     /certificate is not trusted|CERTIFICATE_VERIFY_FAILED/,
-    'ssl_insecure="1" accepts the one that a controller makes for itself',
+    'set ssl_insecure="1" to accept a self-signed certificate',
   ],
 ];
 
 /**
- * Internal errors of the agents and of the libraries below them, and what they mean. fence_redfish raises `KeyError`
- * and the like when an answer lacks what it looks for.
+ * Internal errors of the agents and their libraries, and what they mean. For example, fence_redfish raises `KeyError`
+ * when a response lacks an expected field.
  */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [
     /KeyError: '(Members|Systems|@odata\.id)'/,
-    'the controller does not show its systems: most often a wrong user name or password',
+    'the controller did not list its systems, usually because of a wrong user name or password',
   ],
-  [/\bsystem_uri\b/, 'the controller lists no system: systems_uri names it by hand'],
+  [/\bsystem_uri\b/, 'the controller lists no system; set systems_uri manually'],
   [
     /KeyError: '(Actions|#ComputerSystem\.Reset|target)'/,
-    'the controller offers no way to switch the power: a privilege too low, or systems_uri names no system',
+    'the controller offers no power control; check the privileges and systems_uri',
   ],
-  [
-    /send_(?:get|post)_request: Expecting value/,
-    'what answers does not speak Redfish: check address and port',
-  ],
+  [/send_(?:get|post)_request: Expecting value/, 'the response is not Redfish; check the address and port'],
 ];
 
-/** Error of Python's requests, around the one part that matters. */
+/** Extracts the relevant part of an error from Python's requests library. */
 const HTTP =
   /HTTPS?ConnectionPool\(host='([^']*)', port=(\d+)\).*?(?:\[Errno -?\d+\] ([\w ]+)|(CERTIFICATE_VERIFY_FAILED)|(timed out))/;
 
-/** Lines that say something, in order: no noise, no source lines, no control characters. */
+/** Removes noise, source lines and control characters from the output. */
 export function meaningfulLines(output: string): readonly string[] {
   return output
     .split(/\r?\n/)
@@ -83,41 +77,41 @@ export function meaningfulLines(output: string): readonly string[] {
     .filter((line) => line !== '');
 }
 
-/** The last meaningful line of standard error, else of standard output, without secrets and with a hint; '' if none. */
+/** Returns the last meaningful line of stderr, or else of stdout, with a hint and without secrets. May be empty. */
 export function lastOutput(
   output: { readonly stdout: string; readonly stderr: string },
   attributes: Readonly<Record<string, string>>,
 ): string {
   const line =
-    breakdown(output.stderr) ??
+    uncaughtException(output.stderr) ??
     meaningfulLines(output.stderr).at(-1) ??
     meaningfulLines(output.stdout).at(-1) ??
     '';
   const meaning = MEANINGS.find(([pattern]) => pattern.test(line))?.[1];
-  // Redacted before it is cut: half a password is still a secret.
-  const clean = oneLine(redact(meaning ?? withoutInnards(line), attributes)).slice(0, LONGEST_LINE);
+  // The line is redacted before it is truncated, because part of a password is still a secret.
+  const clean = oneLine(redact(meaning ?? simplifyHttpError(line), attributes)).slice(0, LONGEST_LINE);
   const hint = meaning === undefined ? HINTS.find(([pattern]) => pattern.test(line))?.[1] : undefined;
   return hint === undefined ? clean : `${clean} (${hint})`;
 }
 
-/** The exception that ended the agent. Some exceptions print more lines after their own. */
-function breakdown(stderr: string): string | undefined {
+/** Returns the exception that terminated the agent. It is not always the last line of the output. */
+function uncaughtException(stderr: string): string | undefined {
   const lines = stderr.split(/\r?\n/);
   const start = lines.findLastIndex((line) => line.startsWith('Traceback '));
   if (start === -1) return undefined;
   const end = lines.slice(start + 1).find((line) => /^[A-Za-z]/.test(line));
   const [exception] = meaningfulLines(end ?? '');
-  return exception === undefined ? undefined : `the agent itself broke down: ${exception}`;
+  return exception === undefined ? undefined : `the agent crashed: ${exception}`;
 }
 
-function withoutInnards(line: string): string {
+function simplifyHttpError(line: string): string {
   const [, host, port, cause, untrusted, silent] = HTTP.exec(line) ?? [];
   if (host === undefined) return line;
   const what = cause ?? (untrusted === undefined ? silent : 'its certificate is not trusted');
   return `${host} port ${port}: ${what?.trim()}`;
 }
 
-/** The text with `***` for every secret value of these attributes; see createRedactor for the rule. */
+/** Replaces every secret value of these attributes with `***`. See createRedactor. */
 export function redact(text: string, attributes: Readonly<Record<string, string>>): string {
   return createRedactor(secretsAmong(attributes, isSecretName)).redact(text);
 }

@@ -1,7 +1,7 @@
 /**
- * Brings a running service from the configuration it was started with to the current one: first `shrink` stops the
- * resources that go or change, later `grow` starts those that are new or have changed, and the rest goes on. In two
- * steps, because another service may wait for what this one gives up.
+ * Applies a new configuration to a running service. `shrink` stops the removed and changed resources, and `grow` later
+ * starts the new and changed ones. All other resources keep running. The steps are separate because another service
+ * may be waiting for a resource that this one releases.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { type ServiceDelta, serviceDelta } from '#src/config/delta.ts';
@@ -23,23 +23,23 @@ export interface ChangerDeps<S extends Changing> {
   readonly trees: TreeDeps;
   readonly monitoring: Pick<Monitoring, 'end'>;
   readonly configured: (id: string) => ServiceConfig | undefined;
-  /** Called when a resource is in no defined state: it may run, and only a stop of the whole service repairs that. */
+  /** Called when a resource is in an undefined state, which only a stop of the whole service can resolve. */
   readonly broken: (service: S) => void;
   /** Called with the resources (`type:name`) that were just stopped or started. */
   readonly touched: (service: S, resources: readonly string[]) => void;
-  /** Whether the resource is inside one that is down on its own, and stays down with it. */
+  /** Whether the resource is nested in an independent resource that is down, and must therefore stay down. */
   readonly isDown: (service: S, resource: ResourceConfig) => boolean;
-  /** Begins the monitoring of `active`, with a look at once. */
+  /** Starts monitoring `active`, beginning with an immediate check. */
   readonly monitor: (service: S) => void;
 }
 
 export interface Changer<S extends Changing> {
   /**
-   * Stops the resources that the current configuration lacks or has changed; `active` is then what goes on. A service
-   * that does not run, or has nothing to stop, is left as it is.
+   * Stops the resources that the current configuration removes or changes, and leaves the others in `active`. Does
+   * nothing if the service is not running or has nothing to stop.
    */
   shrink(service: S, work: Work): Promise<TreeResult>;
-  /** Starts the resources of the current configuration that don't run yet. Fails when others must stop first. */
+  /** Starts the configured resources that are not running yet. Fails if others must be stopped first. */
   grow(service: S, work: Work): Promise<TreeResult>;
 }
 
@@ -77,11 +77,11 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
       if (found.stop.length > 0) {
         return failed(service, {
           ok: false,
-          reason: `${ids(found.stop).join(', ')} must stop before the rest can start`,
+          reason: `${ids(found.stop).join(', ')} must be stopped before the remaining resources can start`,
           dropped: false,
         });
       }
-      // From here on a stop has to stop what is being started, too.
+      // From this point, a stop must also cover the resources that are being started.
       service.active = now;
       const start = found.start.filter((resource) => !deps.isDown(service, resource));
       if (start.length > 0) {
@@ -95,7 +95,7 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
   };
 }
 
-/** Whether the change makes the agents on this node stop, start or monitor anything differently. */
+/** Whether the change affects how the agents on this node stop, start or monitor any resource. */
 export function isTouched(before: ServiceConfig, after: ServiceConfig, registry: AgentRegistry): boolean {
   const found = before === after ? undefined : serviceDelta(before, after, registry);
   return found !== undefined && found.stop.length + found.start.length + found.reconfigure.length > 0;

@@ -1,6 +1,6 @@
 /**
- * Keeps ready on this node what its services need for a start, whether they run here or not (Agent.groundwork), and
- * knows what is missing. It waits for no peer: unless `forbids` says so, a disk is connected before the node is a member.
+ * Maintains the start prerequisites of all services on this node (Agent.groundwork), whether or not they run here, and
+ * tracks which are missing. Unless `forbids` prevents it, a disk is connected even before the node is a member.
  */
 
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
@@ -16,56 +16,56 @@ import { createSlots } from './slots.ts';
 export interface GroundworkDeps {
   readonly registry: AgentRegistry;
   readonly runner: Pick<ResourceRunner, 'restore' | 'takeDown' | 'lookAtGroundwork' | 'watch'>;
-  /** Whether the service is between two nodes. What it stands on is in use on both then, and is left alone. */
+  /** Whether the service is migrating. Both nodes use its storage then, so the storage must not be changed. */
   readonly migrates: (service: string) => boolean;
-  /** Whether an operator sees to the service: what he takes apart stays so. */
+  /** Whether the service is unmanaged, in which case an operator's manual changes are not reverted. */
   readonly isUnmanaged: (service: string) => boolean;
-  /** Why nothing is brought up now. */
+  /** Returns the reason why no prerequisite may be brought up now, if any. */
   readonly forbids: () => string | undefined;
   readonly clock: Clock;
-  /** Called when something else speaks against a service here than before. */
+  /** Called when the obstacles to running a service on this node change. */
   readonly changed: () => void;
 }
 
 export interface GroundworkKeeper extends Groundworks {
-  /** Takes up the services of a configuration; those that are unchanged go on. */
+  /** Applies the services of a new configuration. Unchanged resources keep their state. */
   follow(services: readonly ServiceConfig[]): void;
-  /** Reasons for which something could not be made ready, one sentence each. */
+  /** Returns one warning for each resource that could not be prepared. */
   warnings(): readonly Condition[];
   stop(): void;
 }
 
-/** Interval of the looks; a change that the agent reports is looked at sooner. */
-const LOOK_MS: Millis = 10_000;
+/** The interval between checks. A change that the agent reports triggers an earlier check. */
+const CHECK_INTERVAL_MS: Millis = 10_000;
 const FIRST_PAUSE_MS: Millis = 1_000;
-/** Time for what passes by itself, as a host that boots: after that, something may have to be put right again. */
-const AGAIN_MS: Millis = 20_000;
-/** Devices that are put right at the same time: each starts programs, and hundreds of those would hold up heartbeats. */
-const AT_A_TIME = 2;
+/** The time allowed for transient conditions, such as a booting peer, before a resource is restored again. */
+const RETRY_MS: Millis = 20_000;
+/** Restoring a device starts programs, and hundreds of concurrent programs would delay the heartbeats. */
+const CONCURRENCY = 2;
 const LONGEST_PAUSE_MS: Millis = 300_000;
-/** Before the first look nobody can tell. */
-const UNKNOWN: Unready = { start: 'not looked at yet', move: 'not looked at yet' };
+/** The state before the first check. */
+const UNKNOWN: Unready = { start: 'not checked yet', move: 'not checked yet' };
 
-interface Kept {
+interface Prerequisite {
   readonly service: string;
   readonly resource: ResourceConfig;
   unready: Unready;
-  /** When it last became ready for anything, monotonic ms; undefined until it was seen so. */
+  /** When the resource last became fully ready, in monotonic ms; undefined if it has never been ready. */
   readySince: Millis | undefined;
-  /** Whether it may be up: true until a look has found it down, and from the beginning of each `restore`. */
+  /** True until a check finds the resource down, and again from the beginning of each `restore`. */
   mayBeUp: boolean;
-  /** Set from a `takeDown` to the next `restore`, unless it fails. Looks that began earlier would find it up. */
+  /** Set from a successful `takeDown` until the next `restore`, because a check that began earlier would find it up. */
   takenDown: Promise<void> | undefined;
-  /** Why it could not be made ready; empty when it is. */
+  /** Why the resource could not be prepared; otherwise empty. */
   problem: string;
-  /** Whether it has to be put right. */
+  /** Whether the resource needs to be restored. */
   due: boolean;
-  /** When to try again after a failure, monotonic ms. */
+  /** The time of the next retry, in monotonic ms. */
   tryAt: Millis;
   pauseNext: Millis;
-  /** The round of attendOnce in progress. */
+  /** The `reconcileOnce` call in progress. */
   busy: Promise<void> | undefined;
-  /** Something has changed since the look in progress began. */
+  /** Whether a change was reported after the current check began. */
   again: boolean;
   timer: Cancel;
   unwatch: () => void;
@@ -74,15 +74,15 @@ interface Kept {
 
 export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
   const { clock, runner } = deps;
-  const all = new Map<string, Kept>();
-  const slots = createSlots(() => AT_A_TIME);
+  const all = new Map<string, Prerequisite>();
+  const slots = createSlots(() => CONCURRENCY);
 
   function keyOf(service: string, { type, attributes }: ResourceConfig): string {
     return JSON.stringify([service, type, attributes]);
   }
 
-  function begin(service: string, resource: ResourceConfig): Kept {
-    const kept: Kept = {
+  function begin(service: string, resource: ResourceConfig): Prerequisite {
+    const prerequisite: Prerequisite = {
       service,
       resource,
       unready: UNKNOWN,
@@ -99,87 +99,89 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
       unwatch: () => {},
       over: false,
     };
-    kept.unwatch = runner.watch(service, resource, () => void attend(kept));
-    return kept;
+    prerequisite.unwatch = runner.watch(service, resource, () => void reconcile(prerequisite));
+    return prerequisite;
   }
 
-  async function attend(kept: Kept): Promise<void> {
-    if (kept.over) return;
-    if (kept.busy !== undefined) {
-      kept.again = true;
+  async function reconcile(prerequisite: Prerequisite): Promise<void> {
+    if (prerequisite.over) return;
+    if (prerequisite.busy !== undefined) {
+      prerequisite.again = true;
       return;
     }
-    kept.timer();
+    prerequisite.timer();
     do {
-      kept.again = false;
-      kept.busy = attendOnce(kept);
-      await kept.busy;
-    } while (kept.again && !kept.over);
-    kept.busy = undefined;
-    if (kept.over) return;
-    const wait = kept.due ? Math.max(kept.tryAt - clock.now(), FIRST_PAUSE_MS) : LOOK_MS;
-    kept.timer = clock.after(Math.min(wait, LOOK_MS), () => void attend(kept));
+      prerequisite.again = false;
+      prerequisite.busy = reconcileOnce(prerequisite);
+      await prerequisite.busy;
+    } while (prerequisite.again && !prerequisite.over);
+    prerequisite.busy = undefined;
+    if (prerequisite.over) return;
+    const wait = prerequisite.due
+      ? Math.max(prerequisite.tryAt - clock.now(), FIRST_PAUSE_MS)
+      : CHECK_INTERVAL_MS;
+    prerequisite.timer = clock.after(Math.min(wait, CHECK_INTERVAL_MS), () => void reconcile(prerequisite));
   }
 
-  async function attendOnce(kept: Kept): Promise<void> {
-    const { service, resource } = kept;
-    if (deps.migrates(service)) kept.due = true;
-    else if (kept.due && clock.now() >= kept.tryAt) await restore(kept);
-    const before = JSON.stringify(kept.unready);
-    const wasReady = kept.unready.move === undefined;
-    kept.unready = await runner.lookAtGroundwork(service, resource);
-    if (kept.takenDown === undefined) kept.mayBeUp = kept.unready.down !== true;
-    if (kept.unready.move === undefined) {
-      if (!wasReady) kept.readySince = clock.now();
-      if (!kept.due) kept.pauseNext = FIRST_PAUSE_MS;
-    } else if (!kept.due) again(kept);
-    if (JSON.stringify(kept.unready) !== before) deps.changed();
+  async function reconcileOnce(prerequisite: Prerequisite): Promise<void> {
+    const { service, resource } = prerequisite;
+    if (deps.migrates(service)) prerequisite.due = true;
+    else if (prerequisite.due && clock.now() >= prerequisite.tryAt) await restore(prerequisite);
+    const before = JSON.stringify(prerequisite.unready);
+    const wasReady = prerequisite.unready.move === undefined;
+    prerequisite.unready = await runner.lookAtGroundwork(service, resource);
+    if (prerequisite.takenDown === undefined) prerequisite.mayBeUp = prerequisite.unready.down !== true;
+    if (prerequisite.unready.move === undefined) {
+      if (!wasReady) prerequisite.readySince = clock.now();
+      if (!prerequisite.due) prerequisite.pauseNext = FIRST_PAUSE_MS;
+    } else if (!prerequisite.due) again(prerequisite);
+    if (JSON.stringify(prerequisite.unready) !== before) deps.changed();
   }
 
-  /** Something is missing that may have come back meanwhile: a link that was given up, a disk that was replaced. */
-  function again(kept: Kept): void {
-    if (kept.unready.byHand === true || deps.isUnmanaged(kept.service)) return;
-    kept.due = true;
-    kept.pauseNext = Math.min(Math.max(AGAIN_MS, 2 * kept.pauseNext), LONGEST_PAUSE_MS);
-    kept.tryAt = clock.now() + kept.pauseNext;
+  /** Schedules another restore, because a dropped link or a replaced disk may have become available again. */
+  function again(prerequisite: Prerequisite): void {
+    if (prerequisite.unready.byHand === true || deps.isUnmanaged(prerequisite.service)) return;
+    prerequisite.due = true;
+    prerequisite.pauseNext = Math.min(Math.max(RETRY_MS, 2 * prerequisite.pauseNext), LONGEST_PAUSE_MS);
+    prerequisite.tryAt = clock.now() + prerequisite.pauseNext;
   }
 
-  async function restore(kept: Kept): Promise<void> {
-    if (kept.takenDown !== undefined && deps.forbids() === undefined) await kept.takenDown;
+  async function restore(prerequisite: Prerequisite): Promise<void> {
+    if (prerequisite.takenDown !== undefined && deps.forbids() === undefined) await prerequisite.takenDown;
     const release = await slots.acquire();
     const forbidden = deps.forbids();
     if (forbidden !== undefined) {
-      kept.problem = kept.mayBeUp ? '' : forbidden;
+      prerequisite.problem = prerequisite.mayBeUp ? '' : forbidden;
       return release();
     }
-    kept.takenDown = undefined;
-    kept.mayBeUp = true;
-    const result = await runner.restore(kept.service, kept.resource);
+    prerequisite.takenDown = undefined;
+    prerequisite.mayBeUp = true;
+    const result = await runner.restore(prerequisite.service, prerequisite.resource);
     release();
-    kept.due = !result.ok;
-    kept.problem = result.ok ? '' : result.reason;
-    kept.tryAt = clock.now() + (result.ok ? 0 : kept.pauseNext);
-    if (!result.ok) kept.pauseNext = Math.min(2 * kept.pauseNext, LONGEST_PAUSE_MS);
+    prerequisite.due = !result.ok;
+    prerequisite.problem = result.ok ? '' : result.reason;
+    prerequisite.tryAt = clock.now() + (result.ok ? 0 : prerequisite.pauseNext);
+    if (!result.ok) prerequisite.pauseNext = Math.min(2 * prerequisite.pauseNext, LONGEST_PAUSE_MS);
   }
 
-  async function takeDown(kept: Kept): Promise<void> {
-    await kept.busy;
-    // Before anything else can bring it up, a `restore` has to make the looks count again.
-    kept.due = true;
-    kept.tryAt = 0;
-    if (!kept.mayBeUp) return;
+  async function takeDown(prerequisite: Prerequisite): Promise<void> {
+    await prerequisite.busy;
+    // The resource must go through `restore` again before check results are trusted.
+    prerequisite.due = true;
+    prerequisite.tryAt = 0;
+    if (!prerequisite.mayBeUp) return;
     const release = await slots.acquire();
-    const result = await runner.takeDown(kept.service, kept.resource);
+    const result = await runner.takeDown(prerequisite.service, prerequisite.resource);
     release();
-    kept.mayBeUp = !result.ok;
-    kept.problem = result.ok ? '' : result.reason;
-    if (!result.ok) kept.takenDown = undefined;
+    prerequisite.mayBeUp = !result.ok;
+    prerequisite.problem = result.ok ? '' : result.reason;
+    if (!result.ok) prerequisite.takenDown = undefined;
   }
 
-  function end(kept: Kept): void {
-    kept.over = true;
-    kept.timer();
-    kept.unwatch();
+  function end(prerequisite: Prerequisite): void {
+    prerequisite.over = true;
+    prerequisite.timer();
+    prerequisite.unwatch();
   }
 
   return {
@@ -191,20 +193,20 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
             .map((resource) => [keyOf(service.id, resource), { id: service.id, resource }] as const),
         ),
       );
-      for (const [key, kept] of all) {
+      for (const [key, prerequisite] of all) {
         if (wanted.has(key)) continue;
-        end(kept);
+        end(prerequisite);
         all.delete(key);
       }
       for (const [key, { id, resource }] of wanted) {
         if (all.has(key)) continue;
-        const kept = begin(id, resource);
-        all.set(key, kept);
-        void attend(kept);
+        const prerequisite = begin(id, resource);
+        all.set(key, prerequisite);
+        void reconcile(prerequisite);
       }
     },
     unready() {
-      // What was not looked at yet must not pass for a reason against this node: others wait for its first word.
+      // An unchecked resource must not disqualify this node. The other nodes wait for its first report instead.
       if ([...all.values()].some(({ unready }) => unready === UNKNOWN)) return new Map();
       const found = new Map<string, Unready>();
       for (const { service, unready } of all.values())
@@ -222,18 +224,18 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
           since: readySince,
         })),
     check() {
-      for (const kept of all.values()) {
-        if (deps.migrates(kept.service)) kept.due = true;
-        else if (kept.due && kept.problem === '') void attend(kept);
+      for (const prerequisite of all.values()) {
+        if (deps.migrates(prerequisite.service)) prerequisite.due = true;
+        else if (prerequisite.due && prerequisite.problem === '') void reconcile(prerequisite);
       }
     },
     mayBeUp: () => [...all.values()].some(({ mayBeUp }) => mayBeUp),
     async takeDown() {
-      const going = [...all.values()].map(async (kept) => {
-        kept.takenDown ??= takeDown(kept);
-        await kept.takenDown;
+      const pending = [...all.values()].map(async (prerequisite) => {
+        prerequisite.takenDown ??= takeDown(prerequisite);
+        await prerequisite.takenDown;
       });
-      await Promise.all(going);
+      await Promise.all(pending);
     },
     warnings: () =>
       [...all.values()]
@@ -242,7 +244,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
           condition('resource.not-ready', { service, resource: resource.id, cause: problem }),
         ),
     stop() {
-      for (const kept of all.values()) end(kept);
+      for (const prerequisite of all.values()) end(prerequisite);
       all.clear();
     },
   };

@@ -1,4 +1,4 @@
-/** Objections of this host to the services of a new configuration: one of their addresses is the host's own. */
+/** Detects conflicts between new services and this host, such as a service address that belongs to the host. */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { ResourceRunner } from './resource-runner.ts';
@@ -9,19 +9,19 @@ export interface HostObjection {
   readonly why: string;
 }
 
-/** Checks at the same time. Each may start a program: hundreds at once would hold up the heartbeats. */
-const AT_A_TIME = 4;
+/** Each check may start a program, and hundreds of concurrent programs would delay the heartbeats. */
+const CONCURRENCY = 4;
 
-/** `before`: the services in force. They may run here, so unchanged resources are not checked. Never rejects. */
+/** Skips resources that are unchanged from the active services in `before`, which may run here. Never rejects. */
 export async function hostObjections(
   runner: Pick<ResourceRunner, 'objection'>,
   before: readonly ServiceConfig[],
   next: readonly ServiceConfig[],
 ): Promise<readonly HostObjection[]> {
-  const known = new Set(before.flatMap(startOrder).map(meaningOf));
+  const known = new Set(before.flatMap(startOrder).map(identityOf));
   const asked = next.flatMap((service) =>
     startOrder(service)
-      .filter((resource) => !known.has(meaningOf(resource)))
+      .filter((resource) => !known.has(identityOf(resource)))
       .map((resource) => ({ service: service.id, resource })),
   );
   const reasons: (string | undefined)[] = [];
@@ -30,18 +30,18 @@ export async function hostObjections(
     for (const [index, { service, resource }] of left)
       reasons[index] = await runner.objection(service, resource);
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, worker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   return asked.flatMap((one, index) => {
     const why = reasons[index];
     return why === undefined ? [] : [{ ...one, why }];
   });
 }
 
-/** Whether the service still has the resource that the objection is about. */
+/** Whether the service still contains the resource that caused the objection. */
 export function stillApplies({ resource }: HostObjection, service: ServiceConfig | undefined): boolean {
-  return service !== undefined && startOrder(service).some((one) => meaningOf(one) === meaningOf(resource));
+  return service !== undefined && startOrder(service).some((one) => identityOf(one) === identityOf(resource));
 }
 
-function meaningOf({ type, name, attributes }: ResourceConfig): string {
+function identityOf({ type, name, attributes }: ResourceConfig): string {
   return JSON.stringify([type, name, attributes]);
 }

@@ -1,48 +1,48 @@
-/** Format of the file operations.json in the run folder, and its reader, which checks every field. */
+/** The format of operations.json in the run directory, and a parser that validates every field. */
 import { errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 
 export interface NotedOperation {
-  /** Unique; also the mark of everything the operation starts. */
+  /** A unique id, which also marks every process that the operation starts. */
   readonly id: string;
   readonly service: string;
   readonly kind: 'start' | 'stop';
   /** Wall-clock ms. */
   readonly at: Millis;
-  /** For a start: name of the configuration it uses (LocalDeps.configId). */
+  /** For a start, the id of the configuration in use (LocalDeps.configId). */
   readonly config?: string;
-  /** Known process groups; best effort, the mark finds the others. */
+  /** The known process groups. The list may be incomplete; the others are found by their mark. */
   readonly groups: readonly ProcessId[];
 }
 
 export interface Journal {
   readonly version: 1;
-  /** Boot id of the kernel under which this was written. */
+  /** The kernel's boot ID when the journal was written. */
   readonly boot: string;
   /** An earlier journal was lost, so any service may have been started. */
   readonly allBegun: boolean;
   /** Services that were started and not stopped since. */
   readonly begun: readonly string[];
-  /** Configuration with which each of them was started; absent from an older version. */
+  /** The configuration with which each service was started. Older versions do not write it. */
   readonly configs?: Readonly<Record<string, string>>;
-  /** Services in `begun` that were started by a version without this list: it noted less of what it did. */
+  /** Services in `begun` that were started by a version without this list, which recorded less detail. */
   readonly unnoted?: readonly string[];
   readonly operations: readonly NotedOperation[];
 }
 
-/** The journal; undefined when there is no file; a string that says why the file can't be used. */
+/** Returns the journal, undefined if the file does not exist, or the reason why the file is unusable. */
 export function parseJournal(data: Uint8Array | undefined): Journal | string | undefined {
   if (data === undefined) return undefined;
   let value: unknown;
   try {
     value = JSON.parse(new TextDecoder().decode(data));
   } catch (error) {
-    return `not JSON: ${errorMessage(error)}`;
+    return `invalid JSON: ${errorMessage(error)}`;
   }
   if (isJournal(value)) return value;
   const version = isRecord(value) ? value['version'] : undefined;
   return typeof version === 'number' && version > 1
-    ? `it has format ${version}, written by a later version of Picket`
-    : 'its fields are not those of version 1';
+    ? `format ${version} was written by a newer version of Picket`
+    : 'the fields do not match format 1';
 }
 
 function isJournal(value: unknown): value is Journal {
@@ -67,7 +67,7 @@ function isOperation(value: unknown): boolean {
   return named && (config === undefined || typeof config === 'string') && isListOf(groups, isProcess);
 }
 
-/** A signal to the group 0 would reach this daemon, and one to the group 1 everybody. */
+/** Rejects groups 0 and 1, because signaling them would reach this daemon or every process. */
 function isProcess(value: unknown): boolean {
   if (!isRecord(value)) return false;
   const { pid, startTicks } = value;

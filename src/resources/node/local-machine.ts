@@ -1,6 +1,6 @@
 /**
- * State of one service on this node, as a state machine. Only a successful stop, or a look that found nothing, leads to
- * `stopped`; every failure leads to a state in which the service may run.
+ * The state machine of one service on this node. Only a successful stop or a probe that finds nothing leads to
+ * `stopped`. Every failure leads to a state in which the service may be running.
  */
 import { setup, transition } from 'xstate';
 import type { LocalState } from '#src/resources/service-entry.ts';
@@ -45,31 +45,31 @@ const machine = setup({ types: { events: {} as LocalStep } }).createMachine({
   id: 'local-service',
   initial: 'unknown',
   states: {
-    /** Nobody has looked yet, or the monitoring was given up. */
+    /** The service has not been probed yet, or is no longer monitored. */
     unknown: { on: { ...orders, ...findings } },
     stopped: { on: { ...orders, ...findings, await: 'awaited' } },
     starting: { on: { started: 'running', 'start-failed': 'broken' } },
     running: {
       on: { ...orders, ...findings, 'resource-failed': 'broken', release: 'unknown', leave: 'leaving' },
     },
-    /** The service migrates to another node. Only a look can tell whether it has left. */
+    /** The service is migrating to another node. Only a probe can determine whether it has left. */
     leaving: { on: { left: 'unknown' } },
-    /** The service may arrive from another node at any time, so a look that finds nothing is no proof for later. */
+    /** The service may arrive from another node at any time, so a probe that finds nothing proves nothing. */
     awaited: { on: { ...orders, 'found-running': 'running', release: 'unknown' } },
-    /** A start or a resource failed: parts of it may run. */
+    /** A start or a resource failed, and parts of the service may be running. */
     broken: { on: { ...orders, ...findings } },
     stopping: { on: { stopped: 'stopped', 'stop-failed': 'stuck' } },
-    /** A stop failed: the service may run (S7), and a look that finds it running does not end this state. */
+    /** A stop failed, so the service may be running (S7). A probe that finds it running does not change this state. */
     stuck: { on: { ...orders, 'found-stopped': 'stopped' } },
   },
 });
 
 export const INITIAL: LocalPhase = 'unknown';
 
-/** Transitions already looked up: asking the machine takes longer than most of what a look does. */
+/** Transitions are cached because evaluating the machine takes longer than most of the work in a probe. */
 const known = new Map<string, LocalPhase>();
 
-/** Steps that mean nothing in a phase leave it as it is. */
+/** A step that does not apply to the phase leaves it unchanged. */
 export function advance(phase: LocalPhase, type: LocalStep['type']): LocalPhase {
   const key = `${phase} ${type}`;
   const next = known.get(key) ?? after(phase, type);

@@ -1,4 +1,4 @@
-/** Runs services on this node: carries out the orders of the cluster, monitors what runs, and knows what may run. */
+/** Runs services on this node: executes the coordinator's commands, monitors services and tracks what may be running. */
 import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -62,8 +62,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     configId: () => configId,
     mendSoon: ({ id }) => void order(id, 'mend'),
   });
-  /** Objections of this host, by service: no check asks it when it is away, or all nodes begin with the same file. */
-  const against = new Map<string, readonly HostObjection[]>();
+  /** By service. A configuration check misses this host if it is offline, or if all nodes start with the same file. */
+  const objections = new Map<string, readonly HostObjection[]>();
   let sequence = 0;
   let closed = false;
 
@@ -71,7 +71,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     const known = locals.get(id);
     if (known !== undefined) return known;
     const orders = createOrderQueue(
-      (order) => void carryOut(fresh, order),
+      (order) => void execute(fresh, order),
       (order) => journal.done(order.id, undefined),
     );
     const subtrees = createSubtreeState();
@@ -112,17 +112,17 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     service: string,
     kind: Exclude<OrderKind, 'probe' | 'locate'>,
   ): Promise<string | undefined> {
-    // A migration brings the service here, or takes it away: it may run here before and after.
+    // In either direction of a migration, the service may be running here both before and after.
     const begins = kind === 'start' || kind === 'start-changed' || kind === 'prepare' || kind === 'migrate';
     const operation = { id, service, kind: begins ? 'start' : 'stop', at: clock.wall() } as const;
     return journal.note(begins && configId !== undefined ? { ...operation, config: configId } : operation);
   }
 
-  async function carryOut(service: Local, order: Order): Promise<void> {
+  async function execute(service: Local, order: Order): Promise<void> {
     // A migrated guest stays paused until it is located, so that must not wait behind other migrations.
     const release = order.kind === 'locate' ? () => {} : await slots.acquire(order.kind === 'stop');
     const problem = await order.noted;
-    // The order was dropped while it waited: its promise has been resolved and its turn is over.
+    // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();
     order.state = 'begun';
     order.resolve(await performer.perform(service, order, problem));
@@ -132,12 +132,12 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     if (isStopped && !closed && order.service !== undefined) strays.calibrate(order.service);
   }
 
-  async function askHost(id: string): Promise<void> {
+  async function checkHost(id: string): Promise<void> {
     const service = configured.get(id);
-    if (service !== undefined) against.set(id, await hostObjections(runner, [], [service]));
+    if (service !== undefined) objections.set(id, await hostObjections(runner, [], [service]));
   }
 
-  /** Adopts the current configuration for a running service when nothing differs for the agents. */
+  /** Adopts the current configuration for a running service if the change does not affect the agents. */
   function takeOver(service: Local): void {
     const now = configured.get(service.id);
     if (service.active === undefined || now === undefined) return;
@@ -146,7 +146,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
 
   async function order(id: string, kind: OrderKind, progressed?: Progress): Promise<OrderResult> {
     if (!closed) return local(id).orders.add(kind, () => makeOrder(id, kind, progressed));
-    const reason = 'the daemon is ending';
+    const reason = 'the daemon is shutting down';
     return isLook(kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: true };
   }
 
@@ -155,7 +155,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     stop: async (id) => (await order(id, 'stop')) as TreeResult,
     probe: async (id) => {
       const result = (await order(id, 'probe')) as ProbeResult;
-      void askHost(id);
+      void checkHost(id);
       return result;
     },
     findStrays: async (id) => {
@@ -171,7 +171,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       return (await order(id, 'migrate', { target, progress })) as TreeResult;
     },
     control: (id, action) => controlGuests(runner, local(id).active ?? configured.get(id), action),
-    breakOff: (id) => locals.get(id)?.orders.breakOff('nobody waits for the migration any more'),
+    breakOff: (id) => locals.get(id)?.orders.breakOff('the migration was canceled'),
     probeAsOrdered: async (id) => (await order(id, 'probe')) as ProbeResult,
     locate: async (id, target) => {
       const left = target === undefined ? undefined : { target, progress: () => {} };
@@ -195,8 +195,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       void monitoring.end(id);
       resetSubtrees(service.subtrees);
       step(service, 'release');
-      // `active` is all by which a service that may run here can be found and stopped, also when cluster.xml no longer
-      // has it.
+      // A service that may still be running can only be probed and stopped through `active`, especially after it has
+      // been removed from cluster.xml.
       if (service.phase !== 'broken' && service.phase !== 'stuck') service.active = undefined;
     },
     localState: (id) => {
@@ -237,7 +237,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     warnings: () => {
       const problem = journal.problem();
       const noted = problem === undefined ? [] : [condition('journal.write-failed', { cause: problem })];
-      const refused = [...against.values()]
+      const refused = [...objections.values()]
         .flat()
         .filter((one) => stillApplies(one, configured.get(one.service)))
         .map(({ service, why }) => condition('service.host-unfit', { service, cause: why }));
@@ -254,7 +254,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       groundwork.stop();
       strays.cancelAll();
       for (const service of locals.values()) {
-        // An operation in progress still comes to its end; the service is not monitored afterwards.
+        // An operation in progress runs to completion, but the service is not monitored afterwards.
         service.frozen = true;
         service.orders.drop();
         endTries(service.subtrees);

@@ -1,4 +1,4 @@
-/** Interface to the services on this node, and the events they report. Implemented by local-services.ts. */
+/** The interface to the services on this node, and the events that they report. Implemented by local-services.ts. */
 
 import type {
   AgentRegistry,
@@ -23,95 +23,95 @@ export interface Degraded {
 
 export interface LocalServices {
   /**
-   * Starts the resources in startOrder, one after another; the first failure ends it. A start that was refused before
-   * anything was done needs no stop. Never rejects.
+   * Starts the resources sequentially in startOrder, up to the first failure. A start that was refused before it did
+   * anything needs no stop. Never rejects.
    */
   start(serviceId: string): Promise<TreeResult>;
   /**
-   * Stops all resources in stopOrder, whatever fails on the way; interrupts a start in progress. Success means proven
-   * stopped: every single stop succeeded. Never rejects.
+   * Stops all resources in stopOrder, continuing after failures, and interrupts a start in progress. Success means that
+   * every stop succeeded, which proves that the service is stopped. Never rejects.
    */
   stop(serviceId: string): Promise<TreeResult>;
-  /** Looks at every resource and changes nothing. Waits for operations in progress. Never rejects. */
+  /** Waits for operations in progress, then probes every resource without changing it. Never rejects. */
   probe(serviceId: string): Promise<ProbeResult>;
   /**
    * Returns the ids of the active resources of a service that should not run here. Changes nothing, and returns none if
-   * an order for the service is pending or arrives during the probe. Never rejects.
+   * a command for the service is pending or arrives during the probe. Never rejects.
    */
   findStrays(serviceId: string): Promise<readonly string[]>;
-  /** Interrupts a migration of the service that is in progress. Only a look then tells where the service runs. */
+  /** Interrupts a migration in progress. Afterwards, only a probe can determine where the service runs. */
   breakOff(serviceId: string): void;
-  /** Waits for the operations of this service that are in progress or queued, then looks. */
+  /** Waits for the service's running and queued operations, then probes it. */
   probeAsOrdered(serviceId: string): Promise<ProbeResult>;
   /**
-   * The same for a service that migrates: its guest alone says where it runs, as its disks are in use on both nodes.
-   * `target`: where it was to go, at its source.
+   * Like `probeAsOrdered`, for a migrating service. Only the guest is probed, because its disks are in use on both
+   * nodes. On the source, `target` is the destination of the migration.
    */
   locate(serviceId: string, target?: MigrationTarget): Promise<ProbeResult>;
   readonly groundwork: Groundworks;
   /**
-   * Monitors a service without starting it: it runs here according to the ledger (the daemon came back). `partial`: its
-   * resources that are down according to the ledger; others that were found down are recovered.
+   * Monitors a service without starting it, when the ledger shows it running here after a daemon restart. `partial`
+   * lists the resources that the ledger records as down. Any other resource that was found down is recovered.
    */
   adopt(serviceId: string, partial?: readonly ServicePart[]): void;
-  /** Resources of the service that are down on their own while the rest runs here. */
+  /** Returns the independent resources that are down while the rest of the service runs here. */
   parts(serviceId: string): readonly ServicePart[];
-  /** Starts the resources that are down on their own. Succeeds when none is left. Never rejects. */
+  /** Starts the independent resources that are down. Succeeds if none remains down. Never rejects. */
   convalesce(serviceId: string): Promise<TreeResult>;
-  /** At the source of a migration: lets the target use, too, what the service stands on. Never rejects. */
+  /** On the source of a migration, grants the target access to the service's storage. Never rejects. */
   lend(serviceId: string): Promise<TreeResult>;
-  /** Prepares a live migration to here: the service may run here until a stop or look says otherwise. Never rejects. */
+  /** Prepares an incoming live migration. The service is `may-run` until the next stop or probe. Never rejects. */
   prepare(serviceId: string): Promise<TreeResult>;
   /**
-   * Moves the running service to another node, which has prepared for it. Whatever the result, only looks at both nodes
-   * tell where it runs. A stop interrupts it. Never rejects.
+   * Migrates the running service to a prepared node. Regardless of the result, only probes of both nodes determine
+   * where it runs. A stop interrupts the migration. Never rejects.
    */
   migrate(serviceId: string, target: MigrationTarget): Promise<TreeResult>;
   /** Pauses or resumes the guests of the service immediately, without waiting for other operations. Never rejects. */
   control(serviceId: string, action: GuestAction): Promise<TreeResult>;
-  /** Only ends the monitoring. A running service is `may-run` then, and the configuration of its start is forgotten. */
+  /** Stops monitoring. A running service becomes `may-run`, and the configuration it started with is discarded. */
   release(serviceId: string): void;
   localState(serviceId: string): LocalState;
-  /** Forgets the starts and stops that have not begun; they resolve with `dropped`. */
+  /** Discards the starts and stops that have not begun. They resolve with `dropped`. */
   dropQueued(): void;
-  /** A frozen service is not monitored. Thawed, it is looked at at once. */
+  /** A frozen service is not monitored. It is checked immediately when it is thawed. */
   setFrozen(serviceId: string, frozen: boolean): void;
   /**
-   * Sets the configuration for operations from now on. A running service is monitored and stopped with the
-   * configuration it was started with, until `change` brings it to this one. `configId` is noted with each start.
+   * Sets the configuration for future operations. A running service is monitored and stopped with the configuration
+   * it was started with, until `change` applies the new one. `configId` is recorded with each start.
    */
   reconfigure(services: readonly ServiceConfig[], configId?: string): void;
   /**
-   * Brings a running service to the current configuration, in two steps (config-change.ts): `stop-changed` stops the
-   * resources that go or change, `start-changed` starts those that are new or have changed. Success without doing
-   * anything for a service that does not run. Never rejects.
+   * Applies the current configuration to a running service in two steps (config-change.ts). `stop-changed` stops the
+   * removed and changed resources, and `start-changed` starts the new and changed ones. Succeeds without doing
+   * anything if the service is not running. Never rejects.
    */
   change(serviceId: string, step: 'stop-changed' | 'start-changed'): Promise<TreeResult>;
-  /** Keeps the last configuration of a service that cluster.xml no longer has, to look for the service and stop it. */
+  /** Keeps the last configuration of a service that was removed from cluster.xml, so it can be probed and stopped. */
   remember(service: ServiceConfig): void;
   /**
-   * Ends what operations of an earlier daemon of this boot left behind, so that no forgotten start completes later. To
-   * be called once, before anything else. Never rejects.
+   * Terminates the processes left by an earlier daemon in this boot, so that no orphaned start completes later. Must
+   * be called once, before any other method. Never rejects.
    */
   recover(): Promise<void>;
   idle(): boolean;
   warnings(): readonly Condition[];
-  /** Resources that run here, but not well; `warnings` has them, too. */
+  /** Returns the degraded resources on this node, which also appear in `warnings`. */
   degraded(): readonly Degraded[];
-  /** Ends the monitoring, drops queued operations, lets those in progress go on. Services keep running. */
+  /** Stops monitoring and drops queued operations. Operations in progress finish, and services keep running. */
   close(): Promise<void>;
 }
 
-/** What services need here for a start, whether they run here or not: see Agent.groundwork. */
+/** The start prerequisites of all services on this node, whether or not they run here. See Agent.groundwork. */
 export interface Groundworks {
-  /** What speaks against each service here; empty until all were looked at. Those that need no groundwork are missing. */
+  /** Returns the obstacles for each service that has prerequisites. The map is empty until all have been checked. */
   unready(): ReadonlyMap<string, Unready>;
-  /** The resources of a type, each with whether it is ready for anything now. */
+  /** Returns the resources of a type and whether each is fully ready. */
   known(type: string): readonly KnownGround[];
-  /** Call it when a migration may have begun or ended: what was shared for it is put right at once. */
+  /** Call this when a migration may have begun or ended, so that shared resources are restored immediately. */
   check(): void;
   mayBeUp(): boolean;
-  /** Takes all of it down while `forbidsGroundwork` holds and nothing runs on it. What fails stays up. Never rejects. */
+  /** Takes down all idle prerequisites while `forbidsGroundwork` applies. Those that fail stay up. Never rejects. */
   takeDown(): Promise<void>;
 }
 
@@ -120,7 +120,7 @@ export interface KnownGround {
   readonly replica: Unready['replica'];
   readonly resource: ResourceConfig;
   readonly ready: boolean;
-  /** When it last became ready, monotonic ms; undefined when this daemon has not seen it ready. */
+  /** When the resource last became ready, in monotonic ms; undefined if this daemon has never found it ready. */
   readonly since: Millis | undefined;
 }
 
@@ -128,9 +128,9 @@ export type TreeResult =
   | { readonly ok: true }
   | {
       readonly ok: false;
-      /** Reason in one line, with the name of the resource. */
+      /** A one-line reason that names the resource. */
       readonly reason: string;
-      /** The order was dropped or overtaken before it began. */
+      /** The command was dropped or superseded before it began. */
       readonly dropped: boolean;
       /** See OperationResult. */
       readonly movedAway?: true;
@@ -138,7 +138,7 @@ export type TreeResult =
 
 export interface ProbeResult {
   readonly state: LocalState;
-  /** Why the service may run, naming the resources; empty otherwise. */
+  /** Why the service may be running, with the names of the resources; otherwise empty. */
   readonly reason: string;
   /** With `may-run`: see MonitorResult.migrating. */
   readonly migrating?: true;
@@ -165,7 +165,7 @@ export type LocalEvent =
       readonly reason: string;
     }
   | { readonly type: 'failed'; readonly service: string; readonly resource: string; readonly reason: string }
-  /** An independent resource is recovered on its own; after `stopped`, `retried` and `may-run` see ServicePart. */
+  /** The recovery of an independent resource. See ServicePart for `stopped`, `retried` and `may-run`. */
   | {
       readonly type: 'part';
       readonly service: string;
@@ -180,7 +180,7 @@ export type LocalEvent =
       readonly percent: number | undefined;
       readonly words: string;
     }
-  /** A resource runs, but not as it should; an empty reason means that it is well again. */
+  /** A resource is degraded. An empty reason means that it is healthy again. */
   | {
       readonly type: 'degraded';
       readonly service: string;
@@ -196,32 +196,32 @@ export interface LocalDeps {
   readonly log: Log;
   readonly services: readonly ServiceConfig[];
   readonly configId?: string;
-  /** A service in the earlier configuration of that name; undefined when nobody knows it any more. */
+  /** Returns a service from an earlier configuration, or undefined if that version is no longer available. */
   readonly earlier?: (configId: string, service: string) => Promise<ServiceConfig | undefined>;
   readonly nodeName: string;
   readonly clusterName: string;
-  /** Folder that does not survive a boot, e.g. /run/picket. */
+  /** A directory that does not survive a reboot, such as /run/picket. */
   readonly runFolder: string;
-  /** Folder for the journal of operations in progress. It must outlive the daemon, but not a boot: /run/picket. */
+  /** The directory of the operation journal. It must outlive the daemon but not a reboot, like /run/picket. */
   readonly journalFolder: string;
-  /** Boot id of the kernel: tells an operation of this boot from one of an earlier boot, which has ended for sure. */
+  /** The kernel's boot ID. An operation from an earlier boot has certainly ended. */
   readonly bootId: string;
-  /** Whether this node surely still owns that service, and so may restart its resources (S3). Always, unless given. */
+  /** Whether this node certainly still owns the service and may restart its resources (S3). Defaults to true. */
   readonly mayMend?: (service: string) => boolean;
-  /** Whether the service migrates, and whether an operator sees to it, by the ledger. Never, unless given. */
+  /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
-  /** The node on which the ledger has the service running: this node in this boot, another node, or none. */
+  /** Where the service runs according to the ledger: on this node in this boot, on another node, or nowhere. */
   readonly runsOn?: (service: string) => 'this-node' | 'another-node' | undefined;
-  /** Why no groundwork is brought up now. Never, unless given. */
+  /** Returns the reason why no prerequisite may be brought up now. By default there is none. */
   readonly forbidsGroundwork?: () => string | undefined;
-  /** Called when something else speaks against a service here than before: see LocalServices.groundwork. */
+  /** Called when the obstacles to running a service on this node change. See LocalServices.groundwork. */
   readonly groundworkChanged?: () => void;
-  /** See Operation.coordinatorResumes. Always, unless given. */
+  /** See Operation.coordinatorResumes. Defaults to true. */
   readonly coordinatorResumes?: () => boolean;
-  /** Limit of services with an operation in progress; 8 by default. */
+  /** The maximum number of services with an operation in progress. Defaults to 8. */
   readonly maxParallel?: () => number;
-  /** Called each time an agent finds that only a reset mends this host, with the reason. */
+  /** Called each time an agent reports that the host needs a reset. */
   readonly needsReset?: (why: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }

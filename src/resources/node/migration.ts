@@ -1,6 +1,6 @@
 /**
- * This node's part in a live migration: it prepares for a service that is to arrive, or sends away one that runs here.
- * Neither tells where the service runs in the end: for that, both nodes are looked at.
+ * This node's part in a live migration, as the target or as the source. Neither result shows where the service ends up
+ * running, so the coordinator probes both nodes afterwards.
  */
 import type { GuestAction } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -23,24 +23,24 @@ export interface LocalMigrationDeps<S extends Migrating> {
   readonly runner: Pick<ResourceRunner, 'share' | 'prepare' | 'migrate'>;
   readonly migrant: (service: ServiceConfig) => Migrant | undefined;
   readonly monitoring: Pick<Monitoring, 'end'>;
-  /** The service in the configuration with which the order came: it runs like that at its source. */
+  /** Returns the service as configured when the command arrived, which is how it runs on the source. */
   readonly startsAs: (service: S, order: Order) => ServiceConfig | undefined;
   readonly step: (service: S, type: LocalStep['type']) => void;
   readonly look: (service: S, order: Order) => Promise<ProbeResult>;
   readonly work: (service: S, order: Order, groups: ProcessId[]) => Work;
-  /** Notes a configuration that has changed while the order waited its turn: the next daemon needs it after a crash. */
+  /** Records a configuration that changed while the command was queued, which the next daemon needs after a crash. */
   readonly noteConfig: (service: S, order: Order) => Promise<void>;
-  /** Called when the operation is over. The service may run here, and so may a program that even KILL did not end. */
+  /** Called when the operation ends. The service may be running here, as may a program that survived SIGKILL. */
   readonly ended: (service: S, order: Order, groups: readonly ProcessId[]) => void;
 }
 
 export interface LocalMigration<S extends Migrating> {
-  /** `problem`: why the order is not on disk. */
+  /** `problem` is the reason why the command could not be journaled. */
   prepare(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
   migrate(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
 }
 
-const CANNOT = 'this version can not migrate it as it is configured there';
+const NOT_MIGRATABLE = 'this version of Picket cannot migrate the service as it is configured on that node';
 const INTERRUPTED = 'interrupted by a stop';
 
 export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDeps<S>): LocalMigration<S> {
@@ -52,21 +52,21 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     problem: string | undefined,
     groups: ProcessId[],
   ): Promise<TreeResult> {
-    if (problem !== undefined) return treeFailure(`cannot note the operation on disk: ${problem}`);
+    if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
     const found = await deps.look(service, order);
-    // Remains of an earlier migration may vanish, or start to run.
+    // Leftovers of an earlier migration could disappear or start running.
     if (found.state !== 'stopped')
-      return treeFailure(found.reason || `it is found ${found.state} there already`);
+      return treeFailure(found.reason || `the service is already ${found.state} on the target`);
     const config = deps.startsAs(service, order);
-    if (config === undefined) return treeFailure('the configuration of this node does not have this service');
+    if (config === undefined) return treeFailure('the service is not configured on this node');
     const migrant = deps.migrant(config);
-    if (migrant === undefined) return treeFailure(CANNOT);
+    if (migrant === undefined) return treeFailure(NOT_MIGRATABLE);
     await deps.noteConfig(service, order);
     step(service, 'await');
     service.active = config;
     const { guest, beneath } = migrant;
     const work = deps.work(service, order, groups);
-    // All or none: whatever was shared before a failure is stopped here when the migration is given up.
+    // Resources that were shared before a failure are stopped here when the migration is abandoned.
     for (const resource of beneath) {
       if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
       const shared = await runner.share(resource, work);
@@ -83,14 +83,14 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     problem: string | undefined,
     groups: ProcessId[],
   ): Promise<TreeResult> {
-    if (problem !== undefined) return treeFailure(`cannot note the operation on disk: ${problem}`);
+    if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
     const { active } = service;
     const { progressed } = order;
     if (service.phase !== 'running' || active === undefined || progressed === undefined)
-      return treeFailure('it is not known to run there');
-    // `active` counts, not cluster.xml: resources that an earlier version of it had may still run.
+      return treeFailure('the service is not known to be running on the source');
+    // This uses `active` instead of cluster.xml, because resources from an earlier version may still be running.
     const guest = deps.migrant(active)?.guest;
-    if (guest === undefined) return treeFailure(CANNOT);
+    if (guest === undefined) return treeFailure(NOT_MIGRATABLE);
     await deps.monitoring.end(service.id);
     step(service, 'leave');
     if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
@@ -115,7 +115,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
   };
 }
 
-/** Lets the target of a migration use what the guest stands on. Nothing stops for it, so it waits for no other order. */
+/** Grants the migration target access to the guest's storage. This stops nothing, so it bypasses the queue. */
 export async function lendBeneath(
   runner: Pick<ResourceRunner, 'lend'>,
   migrant: (service: ServiceConfig) => Migrant | undefined,
@@ -134,7 +134,7 @@ export async function controlGuests(
   config: ServiceConfig | undefined,
   action: GuestAction,
 ): Promise<TreeResult> {
-  if (config === undefined) return treeFailure('the configuration of this node does not have this service');
+  if (config === undefined) return treeFailure('the service is not configured on this node');
   const results = await Promise.all(startOrder(config).map((one) => runner.control(config.id, one, action)));
   const failure = results.find((result) => !result.ok);
   return failure === undefined ? { ok: true } : treeFailure(failure.reason);

@@ -1,4 +1,4 @@
-/** Looks at the resources of running services at their intervals, and says when one of them has failed. */
+/** Monitors the resources of running services at their intervals, and reports failures. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { Degraded, LocalEvent } from './local-types.ts';
@@ -6,27 +6,27 @@ import { type ResourceWatch, type WatchDeps, watchResource } from './resource-wa
 
 export interface Monitoring {
   /**
-   * Begins the monitoring of a service, and ends an earlier one. The first look comes after one interval, or `now`; a
-   * set names the resources (Place.name) that are looked at now. Resources in `without` are not monitored.
+   * Starts or restarts monitoring a service. The first check runs after one interval or `now`. A set names the
+   * resources (Place.name) to check immediately. Resources in `without` are not monitored.
    */
   begin(
     service: ServiceConfig,
     first: 'interval' | 'now' | ReadonlySet<string>,
     without?: ReadonlySet<string>,
   ): void;
-  /** Ends the looks at these resources; resolves when none is in progress any more. */
+  /** Stops monitoring these resources, and resolves when no check of them is in progress. */
   pause(serviceId: string, names: readonly string[]): Promise<void>;
-  /** Looks at these resources again, unless the monitoring of the service has ended. */
+  /** Resumes monitoring these resources, unless the service is no longer monitored. */
   resume(serviceId: string, places: readonly Place[]): void;
-  /** Ends the monitoring of the service; resolves when no look at it is in progress any more. */
+  /** Stops monitoring the service, and resolves when no check of it is in progress. */
   end(serviceId: string): Promise<void>;
   endAll(): Promise<void>;
-  /** Resources that run, but not well, by the last look at them. */
+  /** Returns the resources that were degraded at their last check. */
   degraded(): readonly Degraded[];
 }
 
 export interface MonitoringDeps extends WatchDeps {
-  /** Called when a resource (Place.name) has failed. The looks at it have ended; those at the others go on. */
+  /** Called when a resource (Place.name) has failed. It is no longer monitored, but the other resources are. */
   readonly failed: (service: string, name: string, reason: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }
@@ -45,7 +45,7 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       service,
       resource,
       first,
-      degraded: (reason, progress) => tellDegraded({ service, resource: name, reason, progress }),
+      degraded: (reason, progress) => reportDegraded({ service, resource: name, reason, progress }),
       failed: (reason) => {
         if (session.get(name) === own) session.delete(name);
         deps.failed(service, name, reason);
@@ -54,7 +54,7 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
     session.set(name, own);
   }
 
-  function tellDegraded(report: Degraded): void {
+  function reportDegraded(report: Degraded): void {
     const { service, resource, reason } = report;
     const key = `${service} ${resource}`;
     const before = degraded.get(key)?.reason ?? '';

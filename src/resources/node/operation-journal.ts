@@ -1,37 +1,37 @@
 /**
- * Notes on disk which operations are in progress on this node, and which services were started in this boot, so that a
- * daemon that comes back after a crash can end what its predecessor had begun. One write serves all that wait for it.
+ * Records on disk the operations in progress and the services started in this boot, so that the next daemon can
+ * terminate leftover operations after a crash. Concurrent callers share one write.
  */
 import { type Cancel, errorMessage, type Host, type ProcessId } from '#src/host/ports.ts';
 import { type Journal, type NotedOperation, parseJournal } from './journal-format.ts';
 
-/** Delay after which notes that nobody waits for (groups, ends of operations) are written together. */
+/** Records that no caller waits for (process groups and completed operations) are batched for this long. */
 const LAZY_MS = 50;
-/** Longest wait for a note. A disk that takes longer hangs; orders don't hang with it. */
-const NOTE_MS = 10_000;
+/** A disk that takes longer than this is considered hung, and must not block commands. */
+const WRITE_TIMEOUT_MS = 10_000;
 
 export interface OperationJournal {
   /**
-   * Reads what an earlier daemon left. Operations of another boot have ended and are forgotten. When the file can't be
-   * read, every service counts as begun. Never rejects.
+   * Reads the journal of an earlier daemon, and discards operations from another boot. If the file is unreadable,
+   * every service is treated as started. Never rejects.
    */
   load(): Promise<readonly NotedOperation[]>;
-  /** Resolves when the operation is on disk: undefined, or why it could not be noted. Never rejects. */
+  /** Resolves with undefined once the operation is on disk, or with the reason why the write failed. Never rejects. */
   note(operation: Omit<NotedOperation, 'groups'>): Promise<string | undefined>;
   addGroup(id: string, group: ProcessId): void;
-  /** The operation has ended. `begun`: whether the service may run now; undefined when that has not changed. */
+  /** Completes an operation. `begun` is whether the service may be running now, or undefined if that is unchanged. */
   done(id: string, begun: boolean | undefined): void;
-  /** Called when a look at the whole service has found that nothing of it runs. */
+  /** Called when a probe of the whole service has found nothing running. */
   gone(service: string): void;
-  /** Whether a start of this service was carried out in this boot, with no proof since that nothing of it runs. */
+  /** Whether the service was started in this boot and has not been proven stopped since. */
   begun(service: string): boolean;
-  /** Whether a version that noted less may have started the service; see Journal. */
+  /** Whether the service may have been started by a version that recorded less detail. See Journal. */
   unnoted(service: string): boolean;
-  /** The configuration by which each such service was started last, as far as it was noted. */
+  /** Returns the configuration with which each such service was last started, if it was recorded. */
   configs(): ReadonlyMap<string, string>;
-  /** Why the last write failed, while none has succeeded since. */
+  /** Returns the error of the most recent write, if it failed. */
   problem(): string | undefined;
-  /** Writes what is outstanding, once. Never rejects. */
+  /** Makes one attempt to write pending records. Never rejects. */
   close(): Promise<void>;
 }
 
@@ -74,7 +74,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
   }
 
   async function write(): Promise<void> {
-    await Promise.resolve(); // orders given in the same tick share this write
+    await Promise.resolve(); // Commands from the same tick share this write.
     while (waiting.length > 0) {
       const batch = waiting;
       waiting = [];
@@ -85,16 +85,16 @@ export function createJournal(deps: JournalDeps): OperationJournal {
     }
   }
 
-  function soonEnough(written: Promise<string | undefined>): Promise<string | undefined> {
+  function withTimeout(written: Promise<string | undefined>): Promise<string | undefined> {
     return new Promise((resolve) => {
-      const stopTimer = clock.after(NOTE_MS, () =>
-        resolve(`no answer from the disk within ${NOTE_MS / 1000} s`),
+      const stopTimer = clock.after(WRITE_TIMEOUT_MS, () =>
+        resolve(`the write timed out after ${WRITE_TIMEOUT_MS / 1000} s`),
       );
       void written.then(resolve).then(stopTimer);
     });
   }
 
-  function soon(): void {
+  function flushLater(): void {
     lazy ??= clock.after(LAZY_MS, () => {
       lazy = undefined;
       void flush();
@@ -119,7 +119,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
     if (typeof journal === 'string') {
       log.error(
         { path, reason: journal },
-        'cannot read which operations were in progress: every service may run here',
+        'cannot read the operation journal; assuming that any service may be running on this node',
       );
       await files.rename(path, `${path}.corrupt`).catch(() => {});
       allBegun = true;
@@ -139,13 +139,13 @@ export function createJournal(deps: JournalDeps): OperationJournal {
     load,
     note: async (operation) => {
       operations.set(operation.id, { ...operation, groups: [] });
-      return soonEnough(flush());
+      return withTimeout(flush());
     },
     addGroup: (id, group) => {
       const operation = operations.get(id);
       if (operation === undefined) return;
       operations.set(id, { ...operation, groups: [...operation.groups, group] });
-      soon();
+      flushLater();
     },
     done: (id, mayRun) => {
       const operation = operations.get(id);
@@ -153,12 +153,12 @@ export function createJournal(deps: JournalDeps): OperationJournal {
       operations.delete(id);
       if (mayRun === true) begin(operation);
       if (mayRun === false) end(operation.service);
-      soon();
+      flushLater();
     },
     gone: (service) => {
       if (!begun.has(service)) return;
       end(service);
-      soon();
+      flushLater();
     },
     begun: (service) =>
       allBegun ||
@@ -167,14 +167,14 @@ export function createJournal(deps: JournalDeps): OperationJournal {
     unnoted: (service) => unnoted.has(service),
     configs: () => {
       const starts = [...operations.values()].filter(({ kind }) => kind === 'start');
-      const inHand = starts.flatMap(({ service, config }) =>
+      const inProgress = starts.flatMap(({ service, config }) =>
         config === undefined ? [] : [[service, config]],
       );
-      return new Map([...configs, ...(inHand as [string, string][])]);
+      return new Map([...configs, ...(inProgress as [string, string][])]);
     },
     problem: () => problem,
     close: async () => {
-      if (lazy !== undefined || writing !== undefined) await soonEnough(flush());
+      if (lazy !== undefined || writing !== undefined) await withTimeout(flush());
     },
   };
 }

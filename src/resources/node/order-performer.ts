@@ -1,4 +1,4 @@
-/** Carries out an order to a service on this node: checks it, notes it in the journal, keeps the resulting state. */
+/** Executes a service command on this node: validates it, journals it and tracks the resulting state. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { errorMessage, type ProcessId } from '#src/host/ports.ts';
@@ -23,9 +23,9 @@ export interface Local {
   readonly orders: OrderQueue;
   phase: LocalPhase;
   frozen: boolean;
-  /** The configuration under which it was started or found; undefined when it is stopped. */
+  /** The configuration with which the service was started or found; undefined if it is stopped. */
   active: ServiceConfig | undefined;
-  /** State of its independent resources, e.g. which are down on their own. */
+  /** The state of the service's independent resources. */
   readonly subtrees: SubtreeState;
 }
 
@@ -40,9 +40,9 @@ export interface PerformerDeps {
 }
 
 export interface Performer {
-  /** `problem`: why the order is not on disk. Never rejects. */
+  /** `problem` is the reason why the command could not be journaled. Never rejects. */
   perform(service: Local, order: Order, problem: string | undefined): Promise<OrderResult>;
-  /** Begins the monitoring, unless the service is frozen or not running. */
+  /** Starts monitoring, unless the service is frozen or not running. */
   monitor(service: Local, first: 'interval' | 'now'): void;
   readonly recovery: Pick<SubtreeRecovery<Local>, 'failed' | 'adopt'>;
   /** See LocalServices.recover. */
@@ -57,7 +57,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   const { trees, journal, monitoring, configured } = deps;
   const { ports, log, registry, reported } = deps.local;
   const { runner } = trees;
-  /** Operations whose program could not be ended: those of an earlier daemon, and starts that hang in the kernel. */
+  /** Operations whose processes could not be killed: leftovers of an earlier daemon, and starts hung in the kernel. */
   let orphaned: readonly NotedOperation[] = [];
   const changer = createChanger<Local>({
     registry,
@@ -96,7 +96,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     },
   });
 
-  /** Reports the failure once, and ends the monitoring of the service. */
+  /** Reports the failure once, and stops monitoring the service. */
   function serviceFailed(service: Local, resource: string, reason: string): void {
     if (service.phase !== 'running') return;
     void monitoring.end(service.id);
@@ -104,7 +104,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     reported({ type: 'failed', service: service.id, resource, reason });
   }
 
-  /** Never rejects: an unexpected error leaves the service in a state in which it may run. */
+  /** Never rejects. After an unexpected error, the service is treated as possibly running. */
   async function perform(service: Local, order: Order, problem: string | undefined): Promise<OrderResult> {
     try {
       switch (order.kind) {
@@ -129,8 +129,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
       }
     } catch (error) {
       const reason = `internal error: ${errorMessage(error)}`;
-      log.error({ service: service.id, order: order.kind, reason }, 'an order met an error of Picket itself');
-      // The answer to these orders is not taken for a failure of the service, so the failure is reported here.
+      log.error({ service: service.id, order: order.kind, reason }, 'internal error in a service operation');
+      // The result of these commands is not treated as a service failure, so the failure is reported here.
       if (order.kind === 'mend' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);
       service.phase = 'broken';
       journal.done(order.id, true);
@@ -160,7 +160,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const groups: ProcessId[] = [];
     const job = work(service, order, groups);
     let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
-    // The cleanup can take as long as a stop, and the first resource may only start in the view that ordered it (S3).
+    // The cleanup can take as long as a stop, and the first resource may only start in the view that requested it (S3).
     if (result.ok && !isRepeated && order.outlivedView) {
       Object.assign(service, { phase, active });
       journal.done(order.id, undefined);
@@ -178,8 +178,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   /**
-   * The service in the configuration to start it with. When a change came while the start waited its turn, that is the
-   * old one: another service may still have what the new one adds. The change itself starts that later.
+   * Returns the configuration for a start. If it changed while the start was queued, the old one is used, because
+   * another service may still hold a resource that the new one adds. Applying the change starts that resource later.
    */
   function startsAs({ id }: Local, order: Order): ServiceConfig | undefined {
     const now = configured(id);
@@ -187,7 +187,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return isTouched(order.service, now, registry) ? order.service : now;
   }
 
-  /** An agent that even KILL did not end may still complete what it began, so nothing proves the service stopped. */
+  /** An agent that survived SIGKILL may still complete its work, so the service cannot be proven stopped. */
   function noteHanging(service: Local, order: Order, groups: readonly ProcessId[]): void {
     const last = groups.at(-1);
     if (last === undefined || hangs(order) || !ports.commands.groupAlive(last)) return;
@@ -206,7 +206,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return result;
   }
 
-  /** Notes a configuration that has changed while the order waited its turn: the next daemon needs it after a crash. */
+  /** Records a configuration that changed while the command was queued, which the next daemon needs after a crash. */
   async function noteConfig({ id }: Local, order: Order): Promise<void> {
     const config = deps.configId();
     if (config === undefined || config === order.config) return;
@@ -216,7 +216,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   async function change(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
     const left = await whatIsLeft(service.id);
     const unfit =
-      left ?? (problem === undefined ? undefined : `cannot note the operation on disk: ${problem}`);
+      left ?? (problem === undefined ? undefined : `cannot write the operation journal: ${problem}`);
     const groups: ProcessId[] = [];
     let result: TreeResult;
     if (order.kind === 'stop-changed') {
@@ -235,17 +235,17 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   function whyNotStart(config: ServiceConfig | undefined, problem: string | undefined): string | undefined {
-    if (config === undefined) return 'the configuration of this node does not have this service';
+    if (config === undefined) return 'the service is not configured on this node';
     const unknown = startOrder(config).find(({ type }) => registry.find(type) === undefined);
     if (unknown !== undefined) return `this version of Picket has no agent for ${unknown.id}`;
-    return problem === undefined ? undefined : `cannot note the operation on disk: ${problem}`;
+    return problem === undefined ? undefined : `cannot write the operation journal: ${problem}`;
   }
 
   async function stop(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
     if (problem !== undefined) {
       log.warn(
         { service: service.id, reason: problem },
-        'a stop is carried out though it cannot be noted on disk',
+        'cannot write the operation journal; stopping the service anyway',
       );
     }
     const begun = journal.begun(service.id);
@@ -269,10 +269,10 @@ export function createPerformer(deps: PerformerDeps): Performer {
     begun: boolean,
   ): Promise<TreeResult> {
     if (config === undefined) {
-      return begun ? treeFailure('it was started here, but is no longer in the configuration') : { ok: true };
+      return begun ? treeFailure('the service was started here but is no longer configured') : { ok: true };
     }
     const foreign = startOrder(config).some(({ type }) => registry.find(type) === undefined);
-    // No start of such a service succeeds here, so there is nothing that only the missing agent could stop.
+    // Such a service can never start here, so the missing agent has nothing to stop.
     if (foreign && !begun) return { ok: true };
     return stopTree(trees, config, work(service, order));
   }
@@ -280,7 +280,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   async function look(service: Local, order: Order): Promise<ProbeResult> {
     const left = await whatIsLeft(service.id);
     const result =
-      left === undefined ? await lookClear(service, order) : { state: 'may-run' as const, reason: left };
+      left === undefined ? await probeResources(service, order) : { state: 'may-run' as const, reason: left };
     if (result.state !== 'running') await monitoring.end(service.id);
     const findings = {
       stopped: 'found-stopped',
@@ -307,33 +307,33 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const { found: _found, ...result } = await probeTree(trees, guest, options);
     const { state } = result;
     if (state !== 'running') await monitoring.end(service.id);
-    // Without its guest, what that stood on is still in use here: only a stop ends it.
+    // The guest's storage is still in use here after the guest has left, until a stop releases it.
     step(service, state === 'running' ? 'found-running' : 'found-unclear');
     service.active = config;
     return result;
   }
 
-  async function lookClear(service: Local, order: Order): Promise<ProbeResult> {
+  async function probeResources(service: Local, order: Order): Promise<ProbeResult> {
     const begun = journal.begun(service.id);
     const config = service.active ?? configured(service.id);
     if (config === undefined) {
       if (!begun) return { state: 'stopped', reason: '' };
-      return { state: 'may-run', reason: 'it was started here, but is no longer in the configuration' };
+      return { state: 'may-run', reason: 'the service was started here but is no longer configured' };
     }
     const asStarted = service.active !== undefined || journal.configs().get(service.id) === deps.configId();
     const probe = service.phase !== 'running';
     const { subtrees } = service;
     const down = new Set(subtrees.parts.keys());
     const leftFor = order.progressed?.target;
-    // What is not monitored would stay as it is told here.
+    // An unmanaged service is not monitored, so the state reported here would never be corrected.
     const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
     const options = { begun, probe, unseen, cancel: order.cancel.signal, down, leftFor };
     const { found, ...result } = await probeTree(trees, config, options);
-    // A service that was removed from cluster.xml keeps `active`: it could not be stopped without it.
+    // A service that was removed from cluster.xml keeps `active`, which is needed to stop it.
     const isGone = result.state === 'stopped' && service.phase !== 'awaited';
     service.active = isGone && configured(service.id) !== undefined ? undefined : config;
-    // Only a look with the configuration it was started with proves the service gone: another one may lack some of its
-    // resources.
+    // Only a probe with the original configuration proves that the service is stopped, because another configuration
+    // may lack some of its resources.
     if (isGone && asStarted) journal.gone(service.id);
     for (const name of found) subtrees.found.add(name);
     if (service.phase === 'stuck') return result.active ? { ...result, partlyRuns: true } : result;
@@ -341,19 +341,19 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to resolve.
     const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;
     return isForeign && runner.unitsOf(startOrder(config)).length > 0
-      ? { state: 'may-run', reason: 'it was started outside Picket' }
+      ? { state: 'may-run', reason: 'started outside Picket' }
       : result;
   }
 
-  /** Remains of operations that nobody awaits, in words, after another attempt to end them; undefined without any. */
+  /** Tries again to terminate abandoned operations, and describes any that remain. */
   async function whatIsLeft(id: string): Promise<string | undefined> {
-    if (!(await runner.ended(id))) return 'an operation that was given up has not come to its end';
+    if (!(await runner.ended(id))) return 'an operation that timed out is still running';
     const mine = orphaned.filter(({ service }) => service === id);
     if (mine.length === 0) return undefined;
     const left = await endOrphans({ ...ports, log }, mine);
     for (const operation of mine.filter((each) => !left.has(each.id))) ended(operation);
     orphaned = orphaned.filter((each) => each.service !== id || left.has(each.id));
-    return left.size === 0 ? undefined : 'programs of an interrupted operation cannot be ended';
+    return left.size === 0 ? undefined : 'cannot kill the processes of an interrupted operation';
   }
 
   function ended({ id, kind }: NotedOperation): void {

@@ -1,15 +1,15 @@
 /**
- * The orders to one service on this node: one at a time, in turn, equal ones joined; a stop overtakes starts that have
- * not begun and interrupts the one that has.
+ * The command queue of one service on this node. Commands run one at a time, and duplicates are merged. A stop drops
+ * queued starts and interrupts a running start.
  */
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 
 /**
- * `stop-changed` and `start-changed`: stop and start the resources of a running service that a new configuration
- * changes. `mend` and `convalesce`: recover resources that are down on their own, automatically or for an operator.
- * `prepare` and `migrate`: a live migration to this node, and away from it; `locate` looks whether its guest is here.
+ * `stop-changed` and `start-changed` apply a new configuration to a running service. `mend` and `convalesce` recover
+ * independent resources, automatically or on request. `prepare` and `migrate` are the target's and the source's parts
+ * of a live migration, and `locate` checks whether the guest is on this node.
  */
 export type OrderKind =
   | 'start'
@@ -23,7 +23,7 @@ export type OrderKind =
   | 'prepare'
   | 'migrate';
 
-/** Target of a migration, and the callback for its progress; a `locate` has none. */
+/** The target of a migration and its progress callback. A `locate` reports no progress. */
 export interface Progress {
   readonly target: MigrationTarget;
   readonly progress: (progress: MigrationProgress) => void;
@@ -33,33 +33,33 @@ export type OrderResult = TreeResult | ProbeResult;
 
 export interface Order {
   readonly kind: OrderKind;
-  /** Name of the configuration when the order was given, as it was noted. */
+  /** The id of the configuration when the command was issued, as recorded in the journal. */
   readonly config: string | undefined;
-  /** The service in that configuration: only for this one is it known that no other service has what it starts. */
+  /** The service in that configuration, the only version known not to conflict with another service's resources. */
   readonly service: ServiceConfig | undefined;
-  /** Target and progress callback of a `migrate`, or of the one that a `locate` asks after at its source. */
+  /** Set for a `migrate`, and for the `locate` that follows it on the source. */
   readonly progressed: Progress | undefined;
-  /** Name of the order in the journal, and mark of its programs. */
+  /** The id of the command in the journal, which also marks its processes. */
   readonly id: string;
-  /** Resolves with undefined when the order is on disk, else with the reason why it isn't. */
+  /** Resolves with undefined once the command is journaled, or with the reason why the write failed. */
   readonly noted: Promise<string | undefined>;
   readonly cancel: AbortController;
   readonly promise: Promise<OrderResult>;
   readonly resolve: (result: OrderResult) => void;
   state: 'queued' | 'begun' | 'dropped';
-  /** The view in which the order was given ended after the order had begun. */
+  /** The view that issued the command ended after the command had begun. */
   outlivedView?: true;
 }
 
-/** Orders that don't change whether the service runs. */
+/** Commands that do not change whether the service runs. */
 const WHILE_IT_RUNS: ReadonlySet<OrderKind> = new Set(['probe', 'locate', 'mend', 'convalesce']);
 
-/** Orders that only look: nothing is gained by dropping them. */
+/** Probes change nothing, so they are never dropped. */
 export function isLook(kind: OrderKind): kind is 'probe' | 'locate' {
   return kind === 'probe' || kind === 'locate';
 }
 
-/** Orders that start or move something: a stop interrupts them. `stop-changed` is not interrupted. */
+/** Commands that a stop interrupts. `stop-changed` is not among them. */
 const STARTS: ReadonlySet<OrderKind> = new Set([
   'start',
   'start-changed',
@@ -70,18 +70,18 @@ const STARTS: ReadonlySet<OrderKind> = new Set([
 ]);
 
 export interface OrderQueue {
-  /** Calls `make` for a new order, unless an equal one is outstanding, whose promise is returned then. */
+  /** Calls `make` to create a command, or returns the promise of an equal pending command. */
   add(kind: OrderKind, make: () => Order): Promise<OrderResult>;
   finished(): void;
   /** Interrupts a migration that is in progress. */
   breakOff(reason: string): void;
   drop(): void;
-  /** Whether an order that can change whether the service runs is in progress or queued. */
+  /** Whether a running or queued command can change whether the service runs. */
   busy(): boolean;
   idle(): boolean;
 }
 
-/** `turn` is called when an order has become the current one; `dropped` for each one that will never begin. */
+/** `turn` is called when a command becomes current, and `dropped` for each command that will never run. */
 export function createOrderQueue(turn: (order: Order) => void, dropped: (order: Order) => void): OrderQueue {
   let current: Order | undefined;
   let queue: Order[] = [];
@@ -116,12 +116,12 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
   return {
     add: (kind, make) => {
       if (kind === 'stop') {
-        dropIf(({ kind: queued }) => queued !== 'stop' && !isLook(queued), 'a stop came first');
-        if (current !== undefined && STARTS.has(current.kind)) current.cancel.abort('a stop came first');
+        dropIf(({ kind: queued }) => queued !== 'stop' && !isLook(queued), 'canceled by a stop');
+        if (current !== undefined && STARTS.has(current.kind)) current.cancel.abort('canceled by a stop');
       }
       const last = outstanding();
-      // A probe that has begun may have seen an old state, and a change may lead to an old configuration. A start or a
-      // stop leads to what was ordered, also when it has begun.
+      // A running probe may have read a stale state, and a running change may apply an old configuration. Only a start
+      // or a stop can be joined after it has begun.
       const same = last?.kind === kind && (kind === 'start' || kind === 'stop' || last.state === 'queued');
       if (last !== undefined && same) return last.promise;
       const order = make();
@@ -133,10 +133,10 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
     breakOff: (reason) => {
       if (current?.kind === 'migrate') current.cancel.abort(reason);
     },
-    // `mend` is kept: this node recovers its resources whoever is the coordinator.
+    // `mend` is kept because this node recovers its resources regardless of the coordinator.
     drop: () => {
       if (current?.state === 'begun') current.outlivedView = true;
-      dropIf(({ kind }) => !isLook(kind) && kind !== 'mend', 'dropped before it began');
+      dropIf(({ kind }) => !isLook(kind) && kind !== 'mend', 'canceled before it began');
     },
     busy: () => [current, ...queue].some((order) => order !== undefined && !WHILE_IT_RUNS.has(order.kind)),
     idle: () => current === undefined && queue.length === 0,

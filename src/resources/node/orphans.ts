@@ -1,4 +1,4 @@
-/** Ends the programs of operations whose daemon is gone, before anyone looks at what runs here. */
+/** Terminates the processes left by an earlier daemon's operations, before any service is probed. */
 import { type Files, type Host, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { MARK } from './process-marks.ts';
@@ -10,8 +10,8 @@ const POLL_MS = 50;
 export type OrphanDeps = Pick<Host, 'clock' | 'commands' | 'files' | 'log'>;
 
 /**
- * TERM, then KILL, to every process group that was noted or carries the mark of one of the operations. Resolves with
- * the ids of operations of which something is left: within about 8 s. Never rejects.
+ * Sends SIGTERM, then SIGKILL, to every process group that is recorded for an operation or has its mark. Resolves
+ * within about 8 s with the ids of the operations that still have processes. Never rejects.
  */
 export async function endOrphans(
   deps: OrphanDeps,
@@ -26,7 +26,7 @@ export async function endOrphans(
     if (left.length === 0) break;
     deps.log.warn(
       { groups: left.map(({ group }) => group.pid), signal },
-      'ending what an earlier daemon left behind',
+      'terminating processes left by an earlier daemon',
     );
     left = await endAll(deps, operations, left, signal, wait);
   }
@@ -50,7 +50,7 @@ async function endAll(
   for (;;) {
     for (const { group } of left) deps.commands.signalGroup(group, signal);
     await allGone(deps, left, end);
-    // A program may have started another one in a new group in the meantime.
+    // A process may have started another one in a new group during the wait.
     left = await findOrphans(deps, operations);
     if (left.length === 0 || deps.clock.now() >= end) return left;
   }
@@ -73,7 +73,7 @@ async function findOrphans(
   return [...known.values()].filter(({ group }) => deps.commands.groupAlive(group));
 }
 
-/** Reads the environment of every process that this daemon may read: proc(5), /proc/PID/environ. */
+/** Searches /proc/PID/environ of every process that this daemon may read. See proc(5). */
 async function findMarked(files: Files, marks: ReadonlySet<string>): Promise<readonly Orphan[]> {
   const names = await files.list('/proc').catch(() => []);
   const found = await Promise.all(
@@ -93,12 +93,12 @@ async function findMarked(files: Files, marks: ReadonlySet<string>): Promise<rea
   return found.filter((orphan) => orphan !== undefined);
 }
 
-/** Fields of /proc/PID/stat, from field 3 on. */
+/** Returns the fields of /proc/PID/stat, starting with field 3. */
 function statFields(text: string): readonly string[] {
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
-/** Text of a file in /proc; empty when the process has ended, or belongs to someone else. */
+/** Returns an empty string if the process has exited or belongs to another user. */
 async function readText(files: Files, path: string): Promise<string> {
   const data = await files.read(path).catch(() => undefined);
   return data === undefined ? '' : new TextDecoder().decode(data);

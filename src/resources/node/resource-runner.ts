@@ -1,4 +1,4 @@
-/** Runs one operation of one resource by its agent, with its deadline, which it can't overrun, and its mark. */
+/** Runs one operation of a resource through its agent, enforces the timeout and marks the processes. */
 import type {
   Agent,
   AgentTiming,
@@ -16,16 +16,16 @@ import type { Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';
 import { effectiveTiming } from './resource-timing.ts';
 
-/** An agent that has not ended this long after its deadline is given up: told to end, and remembered until it does. */
+/** An agent that exceeds its timeout by this much is aborted, and tracked until it finishes. */
 const OVERDUE_MS = 15_000;
 const OBJECTION_MS = 5_000;
 const RESTORE_MS = 90_000;
-const LOOK_MS = 15_000;
+const CHECK_MS = 15_000;
 const NOTHING: OperationResult = { ok: true };
 
 export interface Work {
   readonly service: string;
-  /** Name of the operation in the journal. */
+  /** The id of the operation in the journal. */
   readonly mark: string;
   readonly cancel: AbortSignal;
   readonly started: (process: ProcessId) => void;
@@ -33,7 +33,7 @@ export interface Work {
   readonly units?: readonly string[];
 }
 
-/** What a look is for; see Operation. */
+/** The purpose of a check. See Operation. */
 export interface LookKind {
   readonly probe: boolean;
   readonly unseen?: boolean;
@@ -52,28 +52,28 @@ export interface ResourceRunner {
   timing(service: string, resource: ResourceConfig): Promise<AgentTiming>;
   run(op: 'start' | 'stop', resource: ResourceConfig, work: Work): Promise<OperationResult>;
   readonly untouched: Pick<Untouched, 'foundDown' | 'explains'>;
-  /** See Agent.share. Fails for a type that can't be on two nodes. */
+  /** See Agent.share. Fails for a type that cannot be active on two nodes. */
   share(resource: ResourceConfig, work: Work): Promise<OperationResult>;
   lend(service: string, resource: ResourceConfig): Promise<OperationResult>;
   restore(service: string, resource: ResourceConfig): Promise<OperationResult>;
   takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
   lookAtGroundwork(service: string, resource: ResourceConfig): Promise<Unready>;
-  /** Prepares this node as the target of a migration. Fails for a type that can't migrate. */
+  /** Prepares this node as the target of a migration. Fails for a type that cannot migrate. */
   prepare(resource: ResourceConfig, work: Work): Promise<OperationResult>;
-  /** Migrates the resource away from this node. Fails for a type that can't migrate. */
+  /** Migrates the resource away from this node. Fails for a type that cannot migrate. */
   migrate(resource: ResourceConfig, work: Work, progressed: Progress): Promise<OperationResult>;
   /** See Migration.control. Succeeds for a type that cannot migrate. */
   control(service: string, resource: ResourceConfig, action: GuestAction): Promise<OperationResult>;
   monitor(
     resource: ResourceConfig,
-    look: LookKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
+    check: LookKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
     cancel: AbortSignal,
   ): Promise<MonitorResult>;
   watch(service: string, resource: ResourceConfig, changed: () => void): () => void;
   objection(service: string, resource: ResourceConfig): Promise<string | undefined>;
   /**
-   * Waits for the operations on that service that were given up, 15 s at most. False when one still goes on: then
-   * nobody can tell what it will have done in the end.
+   * Waits up to 15 s for the service's abandoned operations. Returns false if one is still running, in which case its
+   * eventual effect is unknown.
    */
   ended(service: string): Promise<boolean>;
 }
@@ -94,24 +94,24 @@ export interface RunnerDeps
 }
 
 interface Untouched {
-  /** Nothing of these runs: a look or a stop has proven it. */
+  /** Records that a probe or a stop has proven these resources stopped. */
   foundDown(service: string, resources: readonly string[]): void;
   started(service: string, resource: string, result: OperationResult): void;
   stopped(service: string, resource: string, result: OperationResult): void;
-  /** Takes note of a look: somebody may have started the resource without Picket. */
-  looked(service: string, resource: string, look: MonitorResult): void;
-  /** Whether a stop with this result had nothing to stop, as far as Picket itself has started anything. */
+  /** Records a monitor result, because the resource may have been started outside Picket. */
+  looked(service: string, resource: string, check: MonitorResult): void;
+  /** Whether a stop with this result had nothing to stop, considering only Picket's own starts. */
   explains(service: string, resource: string, result: OperationResult): boolean;
 }
 
 type Refusal = Extract<OperationResult, { readonly ok: false }>['unable'];
 
-/** None of its functions rejects: an agent that throws has failed. */
+/** The runner's methods never reject. An exception from an agent is reported as a failure. */
 export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
   const { clock } = deps.ports;
   const never = new AbortController().signal;
-  /** Operations that were given up and still go on, by service. */
-  const unended = new Map<string, Promise<unknown>>();
+  /** Abandoned operations that are still running, by service. */
+  const abandoned = new Map<string, Promise<unknown>>();
   const untouched = createUntouched();
   const seenStopped = new Set<string>();
 
@@ -144,9 +144,9 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
   }
 
   async function ownTiming(agent: Agent, service: string, resource: ResourceConfig): Promise<AgentTiming> {
-    const asked = agent.timingOf?.(operation(service, resource, OVERDUE_MS, never));
-    if (asked === undefined) return agent.timing;
-    return within(clock, OVERDUE_MS, asked, () => agent.timing).catch(() => agent.timing);
+    const request = agent.timingOf?.(operation(service, resource, OVERDUE_MS, never));
+    if (request === undefined) return agent.timing;
+    return within(clock, OVERDUE_MS, request, () => agent.timing).catch(() => agent.timing);
   }
 
   async function perform(
@@ -163,8 +163,8 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     const marked = { ...plain, ports: { ...plain.ports, commands }, started, units };
     const overdue = (): OperationResult => {
       remember(work.service, job);
-      giveUp.abort('it takes too long');
-      return failure(`the agent did not come to an end within ${seconds(timeout)}`, true);
+      giveUp.abort('timed out');
+      return failure(`the agent timed out after ${seconds(timeout)}`, true);
     };
     const job = (async () => call(marked))();
     try {
@@ -174,34 +174,34 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     }
   }
 
-  /** What starts and stops nothing needs no mark by which a later daemon would end it. Success when there is nothing to do. */
+  /** Operations that start and stop nothing need no mark. Succeeds if the agent has nothing to do. */
   function unmarked(
     service: string,
     resource: ResourceConfig,
     timeout: Millis,
-    call: (asked: Operation) => Promise<OperationResult> | undefined,
+    call: (request: Operation) => Promise<OperationResult> | undefined,
   ): Promise<OperationResult> {
     const job = call(operation(service, resource, timeout, never)) ?? Promise.resolve(NOTHING);
     const overdue = (): OperationResult =>
-      failure(`${resource.id} was not made ready within ${seconds(timeout)}`, true);
+      failure(`preparing ${resource.id} timed out after ${seconds(timeout)}`, true);
     return within(clock, timeout, job, overdue).catch((error: unknown) => failure(errorMessage(error), true));
   }
 
   function remember(service: string, job: Promise<unknown>): void {
-    const all = Promise.allSettled([unended.get(service), job]).then(() => {
-      if (unended.get(service) === all) unended.delete(service);
+    const all = Promise.allSettled([abandoned.get(service), job]).then(() => {
+      if (abandoned.get(service) === all) abandoned.delete(service);
     });
-    unended.set(service, all);
+    abandoned.set(service, all);
   }
 
   return {
     async ended(service) {
-      const going = unended.get(service);
-      if (going === undefined) return true;
+      const pending = abandoned.get(service);
+      if (pending === undefined) return true;
       return within(
         clock,
         OVERDUE_MS,
-        going.then(() => true),
+        pending.then(() => true),
         () => false,
       );
     },
@@ -224,62 +224,60 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     untouched,
     share: async (resource, work) => {
       const agent = deps.registry.find(resource.type);
-      if (agent?.share === undefined) return failure(`${resource.id} can't be on two nodes`, false);
+      if (agent?.share === undefined) return failure(`${resource.id} cannot be active on two nodes`, false);
       const { startTimeout } = await timing(work.service, resource);
       return perform(resource, work, startTimeout, async (marked) => agent.share?.(marked) ?? NOTHING);
     },
     lend: async (service, resource) => {
       const { startTimeout } = await timing(service, resource);
       const agent = deps.registry.find(resource.type);
-      return unmarked(service, resource, startTimeout, (asked) => agent?.lend?.(asked));
+      return unmarked(service, resource, startTimeout, (request) => agent?.lend?.(request));
     },
     restore: (service, resource) => {
       const groundwork = deps.registry.find(resource.type)?.groundwork;
-      return unmarked(service, resource, RESTORE_MS, (asked) => groundwork?.restore(asked));
+      return unmarked(service, resource, RESTORE_MS, (request) => groundwork?.restore(request));
     },
     takeDown: (service, resource) => {
       const groundwork = deps.registry.find(resource.type)?.groundwork;
-      return unmarked(service, resource, RESTORE_MS, (asked) => groundwork?.takeDown(asked));
+      return unmarked(service, resource, RESTORE_MS, (request) => groundwork?.takeDown(request));
     },
     lookAtGroundwork: async (service, resource) => {
-      const asked = operation(service, resource, LOOK_MS, never);
-      const job = deps.registry.find(resource.type)?.groundwork?.look(asked) ?? Promise.resolve({});
+      const request = operation(service, resource, CHECK_MS, never);
+      const job = deps.registry.find(resource.type)?.groundwork?.look(request) ?? Promise.resolve({});
       const unclear = (why: string): Unready => ({ start: why, move: why });
-      const overdue = (): Unready =>
-        unclear(`${resource.id} did not tell its state within ${seconds(LOOK_MS)}`);
-      return within(clock, LOOK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
+      const overdue = (): Unready => unclear(`checking ${resource.id} timed out after ${seconds(CHECK_MS)}`);
+      return within(clock, CHECK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
     },
     prepare: async (resource, work) => {
       const migration = deps.registry.find(resource.type)?.migration;
-      if (migration === undefined) return failure(`${resource.id} can't migrate`, false);
+      if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const { startTimeout } = await timing(work.service, resource);
       return perform(resource, work, startTimeout, (marked) => migration.prepare(marked));
     },
     migrate: async (resource, work, { target, progress }) => {
       const migration = deps.registry.find(resource.type)?.migration;
-      if (migration === undefined) return failure(`${resource.id} can't migrate`, false);
+      if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const override = resource.actions.find(({ name }) => name === 'migrate');
       const timeout = override?.timeout ?? migration.timeout(resource.attributes);
       return perform(resource, work, timeout, (marked) => migration.migrate(marked, target, progress));
     },
     control: (service, resource, action) => {
       const migration = deps.registry.find(resource.type)?.migration;
-      return unmarked(service, resource, LOOK_MS, (asked) => migration?.control(asked, action));
+      return unmarked(service, resource, CHECK_MS, (request) => migration?.control(request, action));
     },
-    monitor: async (resource, look, cancel) => {
+    monitor: async (resource, check, cancel) => {
       const agent = deps.registry.find(resource.type);
       if (agent === undefined) return { status: 'unknown', reason: noAgent(resource), notInstalled: true };
-      const { service, timeout, probe, unseen = false, passive = false, leftFor } = look;
+      const { service, timeout, probe, unseen = false, passive = false, leftFor } = check;
       const plain = operation(service, resource, timeout, cancel);
-      const asked = { ...plain, probe, unseen, passive, ...(leftFor !== undefined && { leftFor }) };
-      const overdue = (): MonitorResult =>
-        unknown(`the agent did not come to an end within ${seconds(look.timeout)}`);
+      const request = { ...plain, probe, unseen, passive, ...(leftFor !== undefined && { leftFor }) };
+      const overdue = (): MonitorResult => unknown(`the agent timed out after ${seconds(check.timeout)}`);
       try {
-        const job = agent.monitor(asked, look.depth);
-        const result = await within(clock, look.timeout + OVERDUE_MS, job, overdue);
+        const job = agent.monitor(request, check.depth);
+        const result = await within(clock, check.timeout + OVERDUE_MS, job, overdue);
         if (result.status === 'not-running' || result.notInstalled)
           seenStopped.add(`${service} ${resource.id}`);
-        untouched.looked(look.service, resource.id, result);
+        untouched.looked(check.service, resource.id, result);
         if (result.needsReset === true && !passive) deps.needsReset?.(result.reason);
         return result;
       } catch (error) {
@@ -287,10 +285,10 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       }
     },
     objection: async (service, resource) => {
-      const asked = deps.registry
+      const request = deps.registry
         .find(resource.type)
         ?.objection?.(operation(service, resource, OBJECTION_MS, never));
-      return asked?.catch(() => undefined);
+      return request?.catch(() => undefined);
     },
     watch: (service, resource, changed) => {
       const agent = deps.registry.find(resource.type);
@@ -299,7 +297,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
   };
 }
 
-/** `late()` when the promise has not settled after `delay` ms. */
+/** Resolves with `late()` if the promise has not settled after `delay` ms. */
 function within<T>(clock: Clock, delay: Millis, promise: Promise<T>, late: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     const stopTimer = clock.after(delay, () => resolve(late()));
@@ -308,7 +306,7 @@ function within<T>(clock: Clock, delay: Millis, promise: Promise<T>, late: () =>
 }
 
 function noAgent(resource: ResourceConfig): string {
-  return `this version of Picket has no agent for the type ${resource.type}`;
+  return `this version of Picket has no agent for resource type ${resource.type}`;
 }
 
 function failure(reason: string, timedOut: boolean): OperationResult {
@@ -324,12 +322,12 @@ function seconds(duration: Millis): string {
 }
 
 /**
- * Remembers which resources can't run here because their last start was refused before it did anything ("not
- * installed"), or was never tried. An agent that refuses everything refuses the stop as well: then that stop has nothing
- * to stop. What was not proven down before, or was seen to run since, is never called untouched (S7).
+ * Tracks resources that cannot be running here, because their last start was refused before it did anything ("not
+ * installed") or was never attempted. Such an agent also refuses the stop, but has nothing to stop. A resource is never
+ * treated as untouched unless it was proven stopped and has not been found running since (S7).
  */
 function createUntouched(): Untouched {
-  /** Resources known to be down, by service and resource, with the refusal of the start since then, if any. */
+  /** Resources known to be stopped, by service and resource, with the refusal of any later start. */
   const down = new Map<string, Refusal>();
   const key = (service: string, resource: string): string => `${service} ${resource}`;
   return {

@@ -1,12 +1,12 @@
-/** Time limits and monitoring intervals of a resource: the agent's values, overridden by cluster.xml. */
+/** The timeouts and monitor intervals of a resource: the agent's defaults, overridden by cluster.xml. */
 import type { AgentTiming } from '#src/agents/agent.ts';
 import type { ActionOverride } from '#src/config/model.ts';
 
 type MonitorTiming = AgentTiming['monitors'][number];
 
 /**
- * `<action>` elements replace what the agent says. Depth `*` means every monitor; a depth that the agent has not named
- * is added when the file gives it an interval. An interval of 0 means never.
+ * `<action>` elements override the agent's values. Depth `*` matches every monitor. A depth that the agent does not
+ * declare is added, and runs if cluster.xml sets its interval. An interval of 0 disables a monitor.
  */
 export function effectiveTiming(timing: AgentTiming, actions: readonly ActionOverride[]): AgentTiming {
   return {
@@ -46,7 +46,7 @@ function replaced(monitor: MonitorTiming, action: ActionOverride): MonitorTiming
   };
 }
 
-/** Interval under depth `*`: a monitor that never runs by itself is not switched on by it. */
+/** Depth `*` does not enable a monitor that is disabled by default. */
 function forAll(monitor: MonitorTiming, action: ActionOverride): number {
   return monitor.interval === 0 ? 0 : (action.interval ?? monitor.interval);
 }

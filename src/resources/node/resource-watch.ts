@@ -1,4 +1,4 @@
-/** Looks at one running resource at its intervals, and reports its state. */
+/** Monitors one running resource at its intervals, and reports its state. */
 import type { AgentTiming, MigrationProgress, MonitorResult } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
@@ -6,50 +6,50 @@ import { tolerate } from '#src/resources/independent.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 import type { Slots } from './slots.ts';
 
-type Look = AgentTiming['monitors'][number];
+type Monitor = AgentTiming['monitors'][number];
 
 export interface WatchDeps {
   readonly clock: Clock;
   readonly runner: ResourceRunner;
-  /** Limit of looks at the same time, all services together. */
+  /** Limits the number of concurrent monitors across all services. */
   readonly slots: Slots;
 }
 
 export interface Watched {
   readonly service: string;
   readonly resource: ResourceConfig;
-  /** The first look comes after one interval, or now, at the cheapest depth. */
+  /** The first monitor runs after one interval, or immediately at the cheapest depth. */
   readonly first: 'interval' | 'now';
-  /** The resource runs, but not as it should; an empty reason means that it is well. `progress`: see MonitorResult. */
+  /** Reports a degraded resource, or a healthy one if the reason is empty. See MonitorResult for `progress`. */
   readonly degraded: (reason: string, progress?: MigrationProgress) => void;
-  /** Called when the resource has failed; the looks at it have ended. */
+  /** Called when the resource has failed and is no longer monitored. */
   readonly failed: (reason: string) => void;
 }
 
 export interface ResourceWatch {
-  /** Ends the looks; resolves when none is in progress any more. */
+  /** Stops monitoring, and resolves when no monitor is in progress. */
   end(): Promise<void>;
 }
 
-/** A timer may fire that much before its time. */
+/** A timer may fire this much too early. */
 const EARLY_MS = 1;
-const CHEAPEST: Look = { depth: 0, interval: 0, timeout: 20_000 };
+const CHEAPEST: Monitor = { depth: 0, interval: 0, timeout: 20_000 };
 
 /**
- * Monitors one resource. Each depth has its own interval; of those that are due the deepest is used, and counts for the
- * less deep ones as well. When the agent says that something happened, the cheapest look follows at once.
+ * Monitors one resource. Each depth has its own interval. The deepest monitor that is due runs, and also satisfies the
+ * shallower ones. A change that the agent reports triggers the cheapest monitor immediately.
  */
 export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch {
   const { clock, runner } = deps;
   const { service, resource } = watched;
   const over = new AbortController();
   const due = new Map<number, Millis>();
-  let all: readonly Look[] = [];
+  let all: readonly Monitor[] = [];
   let failures: readonly Millis[] = [];
-  let hurried = watched.first === 'now';
+  let urgent = watched.first === 'now';
   let timer: Cancel = () => {};
   let stopWatch: () => void = () => {};
-  let inHand: Promise<void> | undefined;
+  let inProgress: Promise<void> | undefined;
 
   async function begin(): Promise<void> {
     const { monitors } = await runner.timing(service, resource);
@@ -57,7 +57,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     all = monitors;
     schedule(Infinity);
     const stop = runner.watch(service, resource, () => {
-      hurried = true;
+      urgent = true;
       arm();
     });
     if (over.signal.aborted) return stop();
@@ -65,41 +65,41 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     arm();
   }
 
-  /** Sets the next look for this depth and all less deep ones. */
+  /** Schedules the next monitor for this depth and all shallower ones. */
   function schedule(depth: number): void {
     const now = clock.now();
-    for (const look of all) {
-      if (look.interval > 0 && look.depth <= depth) due.set(look.depth, now + look.interval);
+    for (const monitor of all) {
+      if (monitor.interval > 0 && monitor.depth <= depth) due.set(monitor.depth, now + monitor.interval);
     }
   }
 
   function arm(): void {
     timer();
-    if (over.signal.aborted || inHand !== undefined) return;
-    const at = hurried ? clock.now() : Math.min(...due.values());
-    if (at !== Infinity) timer = clock.after(Math.max(0, at - clock.now()), () => void lookNow());
+    if (over.signal.aborted || inProgress !== undefined) return;
+    const at = urgent ? clock.now() : Math.min(...due.values());
+    if (at !== Infinity) timer = clock.after(Math.max(0, at - clock.now()), () => void monitorNow());
   }
 
-  async function lookNow(): Promise<void> {
-    const look = choose();
-    if (look === undefined) return arm();
-    hurried = false;
-    inHand = carryOut(look);
-    await inHand;
-    inHand = undefined;
+  async function monitorNow(): Promise<void> {
+    const monitor = choose();
+    if (monitor === undefined) return arm();
+    urgent = false;
+    inProgress = execute(monitor);
+    await inProgress;
+    inProgress = undefined;
     arm();
   }
 
-  function choose(): Look | undefined {
+  function choose(): Monitor | undefined {
     const now = clock.now() + EARLY_MS;
     const ready = all.filter(({ depth }) => (due.get(depth) ?? Infinity) <= now);
     if (ready.length > 0)
-      return ready.reduce((deepest, look) => (look.depth > deepest.depth ? look : deepest));
-    return hurried ? (all.find(({ depth }) => depth === 0) ?? CHEAPEST) : undefined;
+      return ready.reduce((deepest, monitor) => (monitor.depth > deepest.depth ? monitor : deepest));
+    return urgent ? (all.find(({ depth }) => depth === 0) ?? CHEAPEST) : undefined;
   }
 
   /** Never rejects. */
-  async function carryOut({ depth, timeout }: Look): Promise<void> {
+  async function execute({ depth, timeout }: Monitor): Promise<void> {
     const { signal } = over;
     const release = await deps.slots.acquire();
     if (!signal.aborted) {
@@ -121,7 +121,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
       case 'unknown':
       case 'failed':
       case 'not-running': {
-        const verdict = status === 'unknown' ? 'its state could not be told' : status.replace('-', ' ');
+        const verdict = status === 'unknown' ? 'state unknown' : status.replace('-', ' ');
         fail(reason === '' ? verdict : `${verdict}: ${reason}`);
       }
     }
@@ -132,7 +132,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     failures = found.failures;
     if (found.tolerated) {
       const count = `${failures.length} of ${resource.maxFailures}`;
-      watched.degraded(`${reason} (failed look ${count} that is tolerated)`);
+      watched.degraded(`${reason} (tolerated monitor failure ${count})`);
       return;
     }
     void end();
@@ -143,7 +143,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     over.abort('over');
     timer();
     stopWatch();
-    await inHand;
+    await inProgress;
   }
 
   void begin();

@@ -1,11 +1,11 @@
-/** A limit on how many things are in progress at a time; those that wait are served in turn, urgent ones first. */
+/** A semaphore that serves waiters in order, urgent ones first. */
 
 export interface Slots {
-  /** Resolves when a place is free; call the result once to give it back. */
+  /** Resolves when a slot is free. Call the returned function to release the slot. */
   acquire(urgent?: boolean): Promise<() => void>;
 }
 
-/** `limit` is called whenever a place is wanted or given back; there is always at least one place. */
+/** `limit` is evaluated on every acquire and release. There is always at least one slot. */
 export function createSlots(limit: () => number): Slots {
   const urgentWaiters: (() => void)[] = [];
   const waiters: (() => void)[] = [];

@@ -1,6 +1,6 @@
 /**
- * Finds resources that are active on this node although their service does not run here. These probes bypass the order
- * queue and change no state, so they never delay a start, a stop or a migration: any order cancels them.
+ * Finds resources that are active on this node although their service does not run here. These probes bypass the
+ * queue and change no state. Any command cancels them, so they never delay a start, a stop or a migration.
  */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';

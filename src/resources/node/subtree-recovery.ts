@@ -1,10 +1,10 @@
 /**
- * Recovers the independent resources of a service that runs here: restarts a subtree in place while the rest goes on,
- * or leaves it stopped. This node decides alone, because the service stays where it is; what can't be done here becomes
- * a failure of the service, which the coordinator handles.
+ * Recovers the independent resources of a local service, by restarting a subtree in place or leaving it stopped. This
+ * node decides alone, because the service does not move. If local recovery is impossible, the service fails and the
+ * coordinator takes over.
  *
- * A subtree whose stop failed may run. As long as it does, the service has its owner, and starts nowhere else (S7): the
- * stop of the whole service stops it, too, or fails.
+ * A subtree whose stop failed may still be running. The service then keeps its owner and starts nowhere else (S7),
+ * because a stop of the whole service either stops that subtree or fails.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { stopOrderOf } from '#src/config/order.ts';
@@ -19,7 +19,7 @@ import type { Work } from './resource-runner.ts';
 import { type SubtreeState, setPart, unwatched } from './subtree-state.ts';
 import { startAll, stopAll, type TreeDeps } from './tree-runner.ts';
 
-/** Fields of a service on this node that its recovery needs. */
+/** The fields of a local service that recovery needs. */
 export interface Recoverable {
   readonly id: string;
   readonly phase: LocalPhase;
@@ -32,11 +32,11 @@ export interface RecoveryDeps<S extends Recoverable> {
   readonly trees: TreeDeps;
   readonly monitoring: Monitoring;
   readonly work: (service: S, order: Order, groups: ProcessId[]) => Work;
-  /** Notes when a failed start has left something that even KILL did not end. */
+  /** Records a process of a failed start that survived SIGKILL. */
   readonly noteHanging: (service: S, order: Order, groups: readonly ProcessId[]) => void;
-  /** Remains of operations on the service, in words: while there are any, no stop proves anything. Else undefined. */
+  /** Describes any leftover operations of the service. While one exists, a successful stop proves nothing. */
   readonly whatIsLeft: (id: string) => Promise<string | undefined>;
-  /** Whether this node is sure that the service is still to run here. */
+  /** Whether this node is certain that it still owns the service. */
   readonly mayMend: (service: S) => boolean;
   readonly mendSoon: (service: S) => void;
   readonly serviceFailed: (service: S, resource: string, reason: string) => void;
@@ -44,24 +44,24 @@ export interface RecoveryDeps<S extends Recoverable> {
 }
 
 export interface SubtreeRecovery<S extends Recoverable> {
-  /** A resource (Place.name) of the service has failed; it is not looked at any more. */
+  /** Called when a resource (Place.name) has failed and is no longer monitored. */
   failed(service: S, name: string, reason: string): void;
-  /** Acts upon all failures at hand. `problem`: why the order is not on disk. */
+  /** Handles all pending failures. `problem` is the reason why the command could not be journaled. */
   mend(service: S, order: Order, problem: string | undefined): Promise<void>;
-  /** Starts everything again that is down, for an operator. Succeeds when nothing is left down. */
+  /** Restarts all resources that are down, at an operator's request. Succeeds if none remains down. */
   convalesce(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
-  /** During the start of the service: a non-critical resource did not start, and is left out. */
+  /** Skips a non-critical resource that failed during the start of the service. */
   leave(service: S, order: Order, groups: readonly ProcessId[], root: Place, reason: string): Promise<void>;
-  /** The service was found running, and the ledger says that these parts of it are down. */
+  /** Adopts a service that was found running, with the parts that the ledger records as down. */
   adopt(service: S, parts: readonly ServicePart[]): void;
-  /** Begins the monitoring of all resources that should run, and plans the next tries of those that did not start. */
+  /** Starts monitoring the resources that should run, and schedules retries for those that failed to start. */
   monitor(service: S, first: 'interval' | 'now'): void;
 }
 
-/** Delay before the next try of a resource that did not start, when its agent has no interval of its own. */
-const TRY_AGAIN_MS: Millis = 60_000;
+/** The delay before a failed start is retried, if the agent has no monitor interval. */
+const RETRY_MS: Millis = 60_000;
 const ASK_AGAIN_MS: Millis = 1_000;
-/** Key of that timer in `tries`; the others are names of resources. */
+/** The key of the permission timer in `tries`. All other keys are resource names. */
 const PERMISSION = '';
 
 type Attempt =
@@ -83,7 +83,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     return root === undefined ? undefined : { places, root };
   }
 
-  function tell(
+  function report(
     service: S,
     { name }: Place,
     state: Extract<LocalEvent, { type: 'part' }>['state'],
@@ -92,7 +92,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     deps.reported({ type: 'part', service: service.id, resource: name, state, reason });
   }
 
-  function isAtWork(service: S): boolean {
+  function isManaged(service: S): boolean {
     return service.phase === 'running' && !service.frozen;
   }
 
@@ -101,12 +101,12 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     if (left !== undefined) return left;
     const result = await stopAll(trees, stopOrderOf(root.resource), {
       ...work,
-      cancel: new AbortController().signal, // a subtree that has begun to stop is not kept
+      cancel: new AbortController().signal, // Once begun, the stop of a subtree is never canceled.
     });
     return result.ok ? undefined : result.reason;
   }
 
-  /** Starts the subtree except for resources in it that are left stopped; after a failure it is stopped again. */
+  /** Starts the subtree, except for nested resources that are left stopped. After a failure, stops it again. */
   async function start(
     service: S,
     order: Order,
@@ -114,7 +114,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     root: Place,
     problem: string | undefined,
   ): Promise<Attempt> {
-    if (problem !== undefined) return { is: 'down', why: `cannot note the operation on disk: ${problem}` };
+    if (problem !== undefined) return { is: 'down', why: `cannot write the operation journal: ${problem}` };
     const groups: ProcessId[] = [];
     const work = deps.work(service, order, groups);
     const wanted = toStart(service, places, root);
@@ -130,7 +130,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     deps.noteHanging(service, order, groups);
     const unclear = await stop(service, root, work);
     if (order.cancel.signal.aborted) return { is: 'interrupted' };
-    if (unclear !== undefined) return { is: 'unclear', why: `${result.reason}; then ${unclear}` };
+    if (unclear !== undefined) return { is: 'unclear', why: `${result.reason}; ${unclear}` };
     return { is: 'down', why: result.reason };
   }
 
@@ -149,21 +149,21 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     why: string,
   ): void {
     setPart(service.subtrees, places, root, { resource: root.name, state, why });
-    tell(service, root, state, why);
-    if (state === 'retried') void tryLater(service, root);
+    report(service, root, state, why);
+    if (state === 'retried') void scheduleRetry(service, root);
   }
 
-  async function tryLater(service: S, root: Place): Promise<void> {
+  async function scheduleRetry(service: S, root: Place): Promise<void> {
     const { subtrees } = service;
     const { monitors } = await runner.timing(service.id, root.resource);
     const intervals = monitors.map(({ interval }) => interval).filter((interval) => interval > 0);
-    const delay = intervals.length === 0 ? TRY_AGAIN_MS : Math.min(...intervals);
+    const delay = intervals.length === 0 ? RETRY_MS : Math.min(...intervals);
     subtrees.tries.get(root.name)?.();
     if (subtrees.parts.get(root.name)?.state !== 'retried') return;
     const cancel = clock.after(delay, () => {
       subtrees.tries.delete(root.name);
       const part = subtrees.parts.get(root.name);
-      if (part?.state !== 'retried' || !isAtWork(service)) return;
+      if (part?.state !== 'retried' || !isManaged(service)) return;
       subtrees.failing.set(root.name, part.why);
       deps.mendSoon(service);
     });
@@ -175,13 +175,13 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     tries.get(PERMISSION)?.();
     const cancel = clock.after(ASK_AGAIN_MS, () => {
       tries.delete(PERMISSION);
-      if (failing.size > 0 && isAtWork(service)) deps.mendSoon(service);
+      if (failing.size > 0 && isManaged(service)) deps.mendSoon(service);
     });
     tries.set(PERMISSION, cancel);
   }
 
-  /** Recovers one independent resource. Undefined when that settles it, else why what is around it has failed. */
-  async function mendOne(
+  /** Recovers one independent resource. Returns a reason if the failure must be escalated to its parent. */
+  async function recoverOne(
     service: S,
     order: Order,
     places: readonly Place[],
@@ -197,9 +197,9 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     for (const one of inside) subtrees.failing.delete(one);
     const choice = chooseForSubtree(resource, subtrees.restarts.get(name) ?? [], clock.now());
     subtrees.restarts.set(name, choice.restarts);
-    if (choice.after === 'escalate') return `${reason} (${resource.maxRestarts} restarts of it did not help)`;
+    if (choice.after === 'escalate') return `${reason} (restart limit of ${resource.maxRestarts} reached)`;
     const leaves = choice.after === 'leave';
-    tell(service, root, leaves ? 'leaving' : 'restarting', reason);
+    report(service, root, leaves ? 'leaving' : 'restarting', reason);
     const unclear = await stop(service, root, deps.work(service, order, []));
     if (order.cancel.signal.aborted) return undefined;
     const attempt: Attempt =
@@ -212,7 +212,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       case 'interrupted':
         return undefined;
       case 'up':
-        tell(service, root, 'restored', '');
+        report(service, root, 'restored', '');
         return undefined;
       case 'down':
         put(service, places, root, leaves ? 'stopped' : 'retried', attempt.why);
@@ -224,8 +224,8 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     }
   }
 
-  /** Recovers independent resources around a failure, the nearest first; the service fails when none settles it. */
-  async function mendFrom(
+  /** Recovers the enclosing independent resources, nearest first. If all of them escalate, the service fails. */
+  async function recoverFrom(
     service: S,
     order: Order,
     name: string,
@@ -236,7 +236,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     if (found === undefined) return;
     let why = reason;
     for (const root of found.root.roots) {
-      const further = await mendOne(service, order, found.places, root, why, problem);
+      const further = await recoverOne(service, order, found.places, root, why, problem);
       service.subtrees.inHand = [];
       if (further === undefined) return;
       why = further;
@@ -247,28 +247,28 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
   return {
     failed(service, name, reason) {
       const nearest = find(service, name)?.root.roots[0];
-      if (!isAtWork(service)) return;
+      if (!isManaged(service)) return;
       if (nearest === undefined) return deps.serviceFailed(service, name, reason);
-      const words = nearest.name === name ? reason : `${name} ${reason}`;
-      if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, words);
+      const message = nearest.name === name ? reason : `${name} ${reason}`;
+      if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, message);
       deps.mendSoon(service);
     },
     async mend(service, order, problem) {
       const { failing } = service.subtrees;
       for (;;) {
         const [next] = failing;
-        if (next === undefined || order.cancel.signal.aborted || !isAtWork(service)) return;
+        if (next === undefined || order.cancel.signal.aborted || !isManaged(service)) return;
         if (!deps.mayMend(service)) {
           askAgain(service);
           return;
         }
         failing.delete(next[0]);
-        await mendFrom(service, order, ...next, problem);
+        await recoverFrom(service, order, ...next, problem);
       }
     },
     async convalesce(service, order, problem) {
       const { subtrees } = service;
-      if (!isAtWork(service)) return treeFailure('it does not run here, or is frozen');
+      if (!isManaged(service)) return treeFailure('the service is frozen or not running on this node');
       for (const name of [...subtrees.parts.keys()]) {
         const found = find(service, name);
         if (found === undefined) subtrees.parts.delete(name);
@@ -276,20 +276,20 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
         const { places, root } = found;
         subtrees.restarts.delete(name);
         subtrees.inHand = subtreeOf(places, root).map((place) => place.name);
-        tell(service, root, 'restarting', 'an operator asked for it');
+        report(service, root, 'restarting', 'requested by an operator');
         const unclear = await stop(service, root, deps.work(service, order, []));
         const attempt: Attempt =
           unclear === undefined
             ? await start(service, order, places, root, problem)
             : { is: 'unclear', why: unclear };
         subtrees.inHand = [];
-        if (attempt.is === 'interrupted') return treeFailure('a stop came first');
+        if (attempt.is === 'interrupted') return treeFailure('canceled by a stop');
         const critical = root.resource.independent !== 'non-critical';
         if (attempt.is === 'unclear' && critical) {
           deps.serviceFailed(service, name, attempt.why);
           return treeFailure(attempt.why);
         }
-        if (attempt.is === 'up') tell(service, root, 'restored', '');
+        if (attempt.is === 'up') report(service, root, 'restored', '');
         else put(service, places, root, stateAfter(attempt.is, critical), attempt.why);
       }
       const down = [...subtrees.parts.values()].map(({ resource, why }) => `${resource}: ${why}`);
@@ -300,7 +300,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       if (active === undefined) return;
       deps.noteHanging(service, order, groups);
       const unclear = await stop(service, root, deps.work(service, order, []));
-      const why = unclear === undefined ? reason : `${reason}; then ${unclear}`;
+      const why = unclear === undefined ? reason : `${reason}; ${unclear}`;
       put(service, placesOf(active), root, unclear === undefined ? 'stopped' : 'may-run', why);
     },
     adopt(service, parts) {
@@ -313,9 +313,9 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     },
     monitor(service, first) {
       const { active, subtrees } = service;
-      if (active === undefined || !isAtWork(service)) return;
+      if (active === undefined || !isManaged(service)) return;
       const places = placesOf(active);
-      // The configuration may have changed: resources that are no longer independent are monitored like the rest.
+      // After a configuration change, resources that are no longer independent are monitored like the others.
       const alone = new Set(places.flatMap(({ roots }) => roots.map(({ name }) => name)));
       for (const name of subtrees.parts.keys()) if (!alone.has(name)) subtrees.parts.delete(name);
       const seen = places.filter(({ roots }) => roots.some(({ name }) => subtrees.found.has(name)));
@@ -323,7 +323,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       subtrees.found.clear();
       monitoring.begin(active, first === 'now' ? 'now' : now, unwatched(subtrees, active));
       for (const place of places) {
-        if (subtrees.parts.get(place.name)?.state === 'retried') void tryLater(service, place);
+        if (subtrees.parts.get(place.name)?.state === 'retried') void scheduleRetry(service, place);
       }
     },
   };

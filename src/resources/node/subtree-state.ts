@@ -1,23 +1,23 @@
-/** State of a running service's independent resources on this node: kept with the service (order-runner.ts). */
+/** The state of a local service's independent resources. It is stored with the service (order-performer.ts). */
 
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 
-/** Maps and lists are by the name (Place.name) of an independent resource. */
+/** Independent resources are identified by Place.name. */
 export interface SubtreeState {
   /** Resources that are down while the rest of the service runs. */
   readonly parts: Map<string, ServicePart>;
-  /** Failures to act upon, with the reason. */
+  /** Pending failures and their reasons. */
   readonly failing: Map<string, string>;
-  /** Restarts that still count against __max_restarts, by the monotonic clock. */
+  /** Restarts that still count against __max_restarts, in monotonic ms. */
   readonly restarts: Map<string, readonly Millis[]>;
-  /** Timers of the next tries of resources that did not start. */
+  /** Retry timers of resources that failed to start. */
   readonly tries: Map<string, Cancel>;
-  /** Resources that a look at the whole service saw down: looked at first when the monitoring begins. */
+  /** Resources that a probe of the whole service found down. They are checked first when monitoring starts. */
   readonly found: Set<string>;
-  /** Resources that are being stopped or started right now. */
+  /** Resources that are currently being stopped or started. */
   inHand: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export function createSubtreeState(): SubtreeState {
   };
 }
 
-/** Clears the state: the service was stopped, or is started as a whole. */
+/** Clears the state when the whole service is stopped or started. */
 export function resetSubtrees(state: SubtreeState): void {
   endTries(state);
   state.parts.clear();
@@ -42,7 +42,7 @@ export function resetSubtrees(state: SubtreeState): void {
   state.inHand = [];
 }
 
-/** Forgets what was known of resources that were stopped or started for another reason. */
+/** Discards the state of resources that were stopped or started for another reason. */
 export function forgetParts(state: SubtreeState, names: Iterable<string>): void {
   for (const name of names) {
     state.tries.get(name)?.();
@@ -56,7 +56,7 @@ export function endTries({ tries }: SubtreeState): void {
   tries.clear();
 }
 
-/** Notes that the root is down. This replaces all that was known of the subtrees in it. */
+/** Records that the root is down, replacing the state of all nested subtrees. */
 export function setPart(state: SubtreeState, places: readonly Place[], root: Place, part: ServicePart): void {
   for (const { name } of subtreeOf(places, root)) {
     state.tries.get(name)?.();
@@ -66,13 +66,13 @@ export function setPart(state: SubtreeState, places: readonly Place[], root: Pla
   state.parts.set(root.name, part);
 }
 
-/** Whether the resource is down on its own, or inside one that is. */
+/** Whether the resource belongs to an independent subtree that is down. */
 export function isDown({ parts }: SubtreeState, service: ServiceConfig, resource: ResourceConfig): boolean {
   const place = placesOf(service).find((one) => one.resource === resource);
   return place?.roots.some(({ name }) => parts.has(name)) === true;
 }
 
-/** Names of the resources not to look at: down on their own, or being stopped or started. */
+/** Returns the resources that must not be monitored because they are down, stopping or starting. */
 export function unwatched(state: SubtreeState, service: ServiceConfig): ReadonlySet<string> {
   const places = placesOf(service);
   const down = places.filter(({ roots }) => roots.some(({ name }) => state.parts.has(name)));

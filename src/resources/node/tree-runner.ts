@@ -1,4 +1,4 @@
-/** Starts, stops and looks at the resources of one service in their order, on this node. */
+/** Starts, stops and probes the resources of one service on this node, in order. */
 import type { MonitorResult, OperationResult } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/order.ts';
@@ -16,9 +16,8 @@ export interface TreeDeps {
 }
 
 /**
- * Starts all resources of a service. The first failure, or the cancellation of the work, ends it. A failure inside a
- * non-critical resource leaves out only that resource: `leave` is called to clean up there, and the start goes on with
- * the rest. Without `leave` nothing is left out.
+ * Starts all resources of a service, up to the first failure or a cancellation. If `leave` is given, a failure inside a
+ * non-critical resource skips only that resource: `leave` cleans it up, and the start continues with the others.
  */
 export async function startTree(
   deps: TreeDeps,
@@ -35,14 +34,14 @@ export async function startTree(
     if (work.cancel.aborted) return interrupted();
     if (result.ok) continue;
     const root = roots.find((around) => around.resource.independent === 'non-critical');
-    if (root === undefined || leave === undefined) return failed(resource, 'start', result.reason);
+    if (root === undefined || leave === undefined) return failed(resource, undefined, result.reason);
     left.add(root.name);
-    await leave(root, wordsOf(resource, 'start', result.reason));
+    await leave(root, describeFailure(resource, 'start', result.reason));
   }
   return { ok: true };
 }
 
-/** Starts some resources of a service, in the order given. The first failure or a cancellation ends it. */
+/** Starts the given resources in order, up to the first failure or a cancellation. */
 export async function startAll(
   deps: TreeDeps,
   resources: readonly ResourceConfig[],
@@ -63,7 +62,7 @@ export async function startAll(
 /**
  * Stops those of the resources (in start order) that may be active already. Their start would succeed without doing
  * anything, and they would keep the files that they opened before the storage was mounted. A guest that needs nothing
- * but shared disks is left alone: it may have been migrated here, and it is adopted.
+ * but shared disks is not stopped, because it may have been migrated here, and it is adopted.
  */
 export async function stopStrays(
   deps: TreeDeps,
@@ -86,7 +85,7 @@ export async function stopStrays(
   const result = await stopAll(deps, found.flat().toReversed(), work);
   return result.ok
     ? result
-    : { ...result, reason: `it may already be active on this node, and the ${result.reason}` };
+    : { ...result, reason: `${result.reason} (it may have been active before the start)` };
 }
 
 /** See Operation.passive. Never rejects. */
@@ -100,26 +99,28 @@ export function probePassively(
 }
 
 /**
- * Every resource gets its stop, also after failures; the first failure is the result. A stop that failed while the
- * resource is not known to be down is repeated once.
+ * Stops every resource, even after failures, and returns the first failure. A failed stop is retried once, unless the
+ * resource is known to be down.
  */
 export function stopTree(deps: TreeDeps, service: ServiceConfig, work: Work): Promise<TreeResult> {
-  return stopAll(deps, stopOrder(service), work);
+  return stopAll(deps, stopOrder(service), work, true);
 }
 
-/** As stopTree, for some resources of a service, in the order given. */
+/** Like `stopTree`, for the given resources in the given order. */
 export async function stopAll(
   deps: TreeDeps,
   resources: readonly ResourceConfig[],
   work: Work,
+  isWholeService = false,
 ): Promise<TreeResult> {
+  const op = isWholeService ? undefined : 'stop';
   let first: TreeResult = { ok: true };
   for (const resource of resources) {
     const result = await stopResource(deps, resource, work);
     if (result.ok) continue;
     // A resource that may run outside the cluster takes precedence, because fencing this node would not stop it.
-    if (result.movedAway) first = { ...failed(resource, 'stop', result.reason), movedAway: true };
-    else if (first.ok) first = failed(resource, 'stop', result.reason);
+    if (result.movedAway) first = { ...failed(resource, op, result.reason), movedAway: true };
+    else if (first.ok) first = failed(resource, op, result.reason);
   }
   return first;
 }
@@ -127,10 +128,10 @@ export async function stopAll(
 async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work): Promise<OperationResult> {
   const once = await runReported(deps, 'stop', resource, work);
   if (once.ok || !deps.runner.knows(resource)) return once;
-  const look = await lookAt(deps, work.service, resource, work.cancel, { probe: false });
-  if (look.status === 'not-running') return { ok: true };
+  const monitored = await lookAt(deps, work.service, resource, work.cancel, { probe: false });
+  if (monitored.status === 'not-running') return { ok: true };
   const refused =
-    look.status === 'unknown' && deps.runner.untouched.explains(work.service, resource.id, once);
+    monitored.status === 'unknown' && deps.runner.untouched.explains(work.service, resource.id, once);
   if (refused && (await isDown(deps, resource, work))) return { ok: true };
   const again = await runReported(deps, 'stop', resource, work);
   if (again.ok) return again;
@@ -139,12 +140,12 @@ async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work
 }
 
 /**
- * Whether a resource is down that refuses its stop and was down when Picket last knew: that may be long ago, and it may
- * have been started by hand since. Asked as a probe: agents that lack a file answer only that.
+ * Verifies that a resource that refuses its stop is still down, because it may have been started manually since Picket
+ * last checked. This must be a probe, the only call that an agent with a missing file answers.
  */
 async function isDown(deps: TreeDeps, resource: ResourceConfig, work: Work): Promise<boolean> {
-  const look = await lookAt(deps, work.service, resource, work.cancel, { probe: true });
-  return look.status === 'not-running' || look.notInstalled === true;
+  const monitored = await lookAt(deps, work.service, resource, work.cancel, { probe: true });
+  return monitored.status === 'not-running' || monitored.notInstalled === true;
 }
 
 export async function lookAt(
@@ -181,14 +182,15 @@ async function runReported(
 
 function failed(
   resource: ResourceConfig,
-  op: 'start' | 'stop',
+  op: 'start' | 'stop' | undefined,
   reason: string,
 ): Extract<TreeResult, { ok: false }> {
-  return { ok: false, reason: wordsOf(resource, op, reason), dropped: false };
+  return { ok: false, reason: describeFailure(resource, op, reason), dropped: false };
 }
 
-function wordsOf(resource: ResourceConfig, op: 'start' | 'stop', reason: string): string {
-  return `${op} of ${resource.id} failed: ${reason}`;
+/** `op` is omitted if the operation is that of the whole service, which the coordinator names itself. */
+function describeFailure(resource: ResourceConfig, op: 'start' | 'stop' | undefined, reason: string): string {
+  return op === undefined ? `${resource.id}: ${reason}` : `${resource.id} failed to ${op}: ${reason}`;
 }
 
 function interrupted(): TreeResult {

@@ -1,4 +1,4 @@
-/** Operator's commands that a service accepts in each state (rgmanager's table), and the messages for refused ones. */
+/** The operator commands that a service accepts in each state (rgmanager's table), and the messages for refusals. */
 
 import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -6,11 +6,11 @@ import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts
 import type { OperatorEvent, Refusal, RefusalCode, ServiceEvent } from './service-events.ts';
 
 type Verb = OperatorEvent['type'];
-/** Convalescing and migrating have their own tables. */
+/** `convalesce` and `migrate` have their own tables. */
 type TableVerb = Exclude<Verb, 'convalesce' | 'migrate'>;
 type Answer = 'ok' | RefusalCode;
 
-/** `recovering` and `stopping` have a stop in progress; `recovering` without an owner answers like `stopped`. */
+/** A stop is in progress in `recovering` and `stopping`. Without an owner, `recovering` behaves like `stopped`. */
 const ANSWERS: Readonly<Record<ServiceState, Readonly<Record<TableVerb, Answer>>>> = {
   uninitialized: row('ok', 'ok', 'INVAL', 'INVAL', 'INVAL', 'ok'),
   stopped: row('ok', 'ok', 'ok', 'ok', 'ok', 'ok'),
@@ -37,8 +37,8 @@ function row(
 }
 
 /**
- * Why this command is refused now; undefined when it is accepted or is no command at all.
- * AGAIN: the service is in transition, and the caller may let the command wait its turn.
+ * Returns the refusal of a command, or undefined if the event is accepted or is not a command. AGAIN means that the
+ * service is in transition, and the caller may queue the command.
  */
 export function refusal(serviceId: string, entry: ServiceEntry, event: ServiceEvent): Refusal | undefined {
   if (!isCommand(event)) return undefined;
@@ -78,7 +78,7 @@ function migrateAnswer({ state, owner }: ServiceEntry, target: number): Answer {
   }
 }
 
-/** Only a running service can have resources that are down on their own. */
+/** Only a running service can have independent resources that are down. */
 function convalesceAnswer({ state, owner, partial }: ServiceEntry): Answer {
   switch (state) {
     case 'started':
@@ -104,26 +104,26 @@ function explain(code: RefusalCode, id: string, entry: ServiceEntry, event: Oper
     case 'FROZEN':
       return advise`${id} is frozen: thaw it first (${picket('thaw', id)})`;
     case 'RUN':
-      if (event.type === 'convalesce') return advise`${id} runs, and nothing of it is down`;
+      if (event.type === 'convalesce') return advise`all resources of ${id} are already running`;
       if (event.type === 'relocate' || event.type === 'migrate')
-        return advise`${id} already runs on that node`;
+        return advise`${id} is already running on that node`;
       return entry.state === 'started'
-        ? advise`${id} is started already; to move it: ${picket('relocate', id)}`
-        : advise`${id} is ${entry.state} already`;
+        ? advise`${id} is already started; to move it, run ${picket('relocate', id)}`
+        : advise`${id} is already ${entry.state}`;
     case 'AGAIN':
       if (entry.state === 'failed' || entry.state === 'error') return explain('FAIL', id, entry, event);
-      return advise`${id} is ${entry.state}: wait until that is done, then try again`;
+      return advise`${id} is ${entry.state}; try again when it has finished`;
     case 'INVAL':
       if (entry.state === 'failed' || entry.state === 'error') return explain('FAIL', id, entry, event);
       return advise`${id} is ${entry.state}: enable it instead (${picket('enable', id)})`;
     case 'FAIL':
     case 'ABORT':
-      // The advice needs the names of all nodes: see clean-up.ts of the cluster.
+      // The remedy needs the names of all nodes, so the cluster's clean-up.ts adds it.
       return advise`${id} is in state ${entry.foreignState ?? entry.state}`;
   }
 }
 
-/** All commands of an operator, as a record so that none can be forgotten. */
+/** A record type lets the compiler verify that every operator command is listed. */
 const VERBS: Readonly<Record<Verb, true>> = {
   enable: true,
   disable: true,

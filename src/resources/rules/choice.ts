@@ -1,18 +1,18 @@
-/** What decided where a service was started, kept in the ledger for whoever asks at night. Pure. */
+/** Summarizes why a node was chosen for a service. The ledger keeps the summary for later diagnosis. */
 import type { Choice } from '#src/resources/service-entry.ts';
 import { CRITERIA, type NodeRank, summaries } from './placement.ts';
 
-/** Records stay small in clusters with many nodes and long reasons. */
-const MOST_OTHERS = 3;
+/** These limits keep records small in clusters with many nodes and long reasons. */
+const MAX_OTHERS = 3;
 const LONGEST_REASON = 100;
 
-/** `ranks`: all nodes as they were ranked when `node` was chosen. */
+/** `ranks` is the ranking of all nodes at the time `node` was chosen. */
 export function choiceOf(ranks: readonly NodeRank[], node: number): Pick<Choice, 'rule' | 'others'> {
   const others = ranks.filter((rank) => rank.node !== node);
   return {
     rule: ruleOf(ranks, node),
     others: others
-      .slice(0, MOST_OTHERS)
+      .slice(0, MAX_OTHERS)
       .map((rank) => ({ node: rank.node, able: rank.eligible, why: shortened(summaries(rank).join('; ')) })),
   };
 }
@@ -22,23 +22,23 @@ function shortened(text: string): string {
 }
 
 function ruleOf([first, second]: readonly NodeRank[], node: number): string {
-  if (first?.node !== node) return 'it goes on where it ran';
-  if (second?.eligible !== true) return WORDS.able;
+  if (first?.node !== node) return 'restart on the same node';
+  if (second?.eligible !== true) return RULE_TEXTS.able;
   const criterion = CRITERIA.find((_, index) => first.score[index] !== second.score[index]) ?? 'id';
   return criterion === 'place' && first.preference > 0
-    ? `${WORDS.place}: priority ${first.preference}`
-    : WORDS[criterion];
+    ? `${RULE_TEXTS.place} (priority ${first.preference})`
+    : RULE_TEXTS[criterion];
 }
 
-const WORDS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
-  able: 'no other node could take it',
-  asked: 'it was to go there',
-  failed: 'it had failed on the others',
-  left: 'it was to leave the other node',
-  group: 'what is kept together with it can follow there',
-  place: 'first in its failover domain',
-  company: 'no other service was there',
-  owner: 'it was there already',
-  load: 'the least load',
-  id: 'all were equal, and it comes first',
+const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
+  able: 'only eligible node',
+  asked: 'requested target',
+  failed: 'recent failures on the other nodes',
+  left: 'relocation from the previous node',
+  group: 'best node for its keep_together group',
+  place: 'preferred node in the failover domain',
+  company: 'node without other services',
+  owner: 'current owner',
+  load: 'least loaded node',
+  id: 'lowest node ID among equal nodes',
 };

@@ -1,6 +1,6 @@
 /**
- * Stop and start order of services that depend on each other (`depend`, mode `hard`): which service must stop because
- * its dependency goes down, and which stop must wait for another. Dependents stop before and start after.
+ * Orders the starts and stops of services with a hard dependency (`depend`). A dependent service stops before its
+ * dependency and starts after it.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -8,8 +8,8 @@ import type { ServiceIndex } from './service-index.ts';
 import { mayRunOn } from './service-record.ts';
 
 /**
- * Why a service that runs, or would restart in place, must stop because of a dependency; undefined when it may stay.
- * Frozen services always stay, and so do dependents of a service that is only being probed.
+ * Returns the reason why a dependency forces a running or restarting service to stop, if it does. Frozen services never
+ * stop, and neither do the dependents of a service that is only being probed.
  */
 export function mustMakeWay(index: ServiceIndex, service: ServiceConfig): string | undefined {
   const entry = index.entry(service.id);
@@ -18,9 +18,8 @@ export function mustMakeWay(index: ServiceIndex, service: ServiceConfig): string
   for (const id of service.depend) {
     const needed = index.dependency(id, entry.owner);
     const needs = needed === undefined ? undefined : index.entry(needed.id);
-    if (needs === undefined) return `${id}, on which it depends, has no instance there`;
-    if (!isThere(needs, entry.owner))
-      return `makes way: ${needed?.id}, on which it depends, is ${place(needs)}`;
+    if (needs === undefined) return `dependency ${id} has no instance on that node`;
+    if (!isThere(needs, entry.owner)) return `dependency ${needed?.id} is ${place(needs)}`;
   }
   return undefined;
 }
@@ -31,9 +30,8 @@ function staysOrReturns({ state, after }: ServiceEntry): boolean {
 }
 
 /**
- * Whether a dependency counts as running on the node. One in state `error` does: an operator has to clear it up, and
- * nothing is stopped for it until then. One that migrates away does until the migration has ended: it may stay, and its
- * dependents follow the result.
+ * Whether a dependency is treated as running on the node. This includes state `error`, so that nothing is stopped until
+ * an operator has resolved it. It also includes an outgoing migration, which may still fail.
  */
 function isThere({ state, owner }: ServiceEntry, node: number): boolean {
   return (
@@ -46,7 +44,7 @@ function place({ state }: ServiceEntry): string {
   return state === 'started' ? 'on another node' : state;
 }
 
-/** Services that must stop on that node before this one may be stopped there, in words; empty when none is left. */
+/** Describes the services that must stop on the node before this one can. */
 export function stopsFirst(
   index: ServiceIndex,
   id: string,
@@ -56,32 +54,32 @@ export function stopsFirst(
   return index.dependents(id).flatMap((dependent) => {
     const entry = index.entry(dependent.id);
     if (entry === undefined || !mayRunOn(entry).includes(node))
-      return mayRunThere(dependent.id) ? [`${dependent.id} (may run there)`] : [];
+      return mayRunThere(dependent.id) ? [`${dependent.id} (may be running)`] : [];
     if (entry.frozen) return [`${dependent.id} (frozen: picket thaw ${dependent.id})`];
-    const needsPerson = entry.state === 'failed' || entry.state === 'error';
+    const needsOperator = entry.state === 'failed' || entry.state === 'error';
     return [
-      needsPerson ? `${dependent.id} (${entry.state}: clean up, then picket disable it)` : dependent.id,
+      needsOperator ? `${dependent.id} (${entry.state}: clean up, then picket disable it)` : dependent.id,
     ];
   });
 }
 
 /**
- * A frozen service on the same node that depends on this one, directly or through others, in words; undefined when
- * there is none. Picket does not move this service by itself then: its stop would have to wait for an operator.
+ * Describes a frozen service on the same node that depends on this one, directly or indirectly. If there is one, Picket
+ * does not move this service automatically, because its stop would have to wait for an operator.
  */
 export function frozenAbove(index: ServiceIndex, id: string): string | undefined {
   const owner = index.entry(id)?.owner;
   for (const dependent of index.dependents(id)) {
     const entry = index.entry(dependent.id);
     if (owner === undefined || entry?.owner !== owner) continue;
-    if (entry.frozen) return `${dependent.id} depends on it and is frozen: picket thaw ${dependent.id}`;
+    if (entry.frozen) return `dependent service ${dependent.id} is frozen: picket thaw ${dependent.id}`;
     const above = frozenAbove(index, dependent.id);
     if (above !== undefined) return above;
   }
   return undefined;
 }
 
-/** Ids of services that depend on `id` in mode `hard`; for an instance, also those that depend on all of its kind. */
+/** Returns the services with a hard dependency on `id` or, for an instance, on the service that it belongs to. */
 export function dependentsOf(services: readonly ServiceConfig[], id: string): readonly string[] {
   const names = [id, services.find((one) => one.id === id)?.instanceOf];
   return services
@@ -90,9 +88,8 @@ export function dependentsOf(services: readonly ServiceConfig[], id: string): re
 }
 
 /**
- * Groups of services that may stop at the same time, in the order in which the groups stop: dependents before their
- * dependencies, instances of every node last. Within a group the lower priority, and the later one of the file, comes
- * first.
+ * Returns groups of services that may stop concurrently, in stop order. Dependents precede their dependencies, and
+ * per-node instances come last. Each group is sorted by ascending priority, then in reverse file order.
  */
 export function stopWaves(services: readonly ServiceConfig[]): readonly (readonly ServiceConfig[])[] {
   const depths = new Map<string, number>();
@@ -106,7 +103,7 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
   const depthOf = (service: ServiceConfig): number => {
     const known = depths.get(service.id);
     if (known !== undefined) return known;
-    // The reader of cluster.xml refuses dependency cycles; this value ends the recursion all the same.
+    // The parser rejects dependency cycles, but this value would end the recursion anyway.
     depths.set(service.id, 0);
     const below = dependsOn(service).filter(({ id }) => byId.has(id));
     const floor = service.instanceOf === undefined ? instanceDepth() : 0;

@@ -1,4 +1,4 @@
-/** Decides whether a running service moves back to a better node that has come (back), and when to look again. */
+/** Decides whether and when a running service fails back to a preferred node that has joined. */
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -13,7 +13,7 @@ export interface FailbackInput {
   readonly ranks: readonly NodeRank[];
   /** Whether the service can migrate live. */
   readonly live: boolean;
-  /** Start of each member's unbroken membership, wall-clock ms; nodes that are not members are missing. */
+  /** When each current member last joined, in wall-clock ms. */
   readonly memberSince: ReadonlyMap<number, Millis>;
   /** Wall-clock ms. */
   readonly now: Millis;
@@ -25,19 +25,19 @@ export interface FailbackMove {
 }
 
 /**
- * The node to relocate to now; undefined when the service stays. It moves only for a strictly better place in its
- * failover domain, never for load, and only to a node that has been a member for failback_delay. A relocation costs
- * downtime, so auto_failback="live" moves only what can migrate. Moving one service at a time is up to the caller.
+ * Returns the node to fail back to now, if any. A service only moves to a strictly preferred node in its failover
+ * domain that has been a member for failback_delay, and never to balance load. A relocation causes downtime, so
+ * auto_failback="live" only moves services that can migrate. The caller must move one service at a time.
  */
 export function failbackMove(input: FailbackInput): FailbackMove | undefined {
   const candidate = betterNode(input);
   if (candidate === undefined || input.now < candidate.from) return undefined;
   const { rank } = candidate;
   const where = `${placeInDomain(rank)} in failover domain ${input.service.domain}`;
-  return { node: rank.node, why: `failback to ${rank.name}: ${where}` };
+  return { node: rank.node, why: `failback to ${rank.name} (${where})` };
 }
 
-/** Whether a service on `there` would fail back to `here`, the better place in its failover domain. */
+/** Whether a service on `there` would fail back to `here`. */
 export function wouldReturn(
   service: ServiceConfig,
   domains: readonly FailoverDomain[],
@@ -49,7 +49,7 @@ export function wouldReturn(
   return preferenceOf(here, domain) < preferenceOf(there, domain);
 }
 
-/** When the move becomes due if nothing changes (wall-clock ms), maybe in the past; undefined when none is in sight. */
+/** Returns when a failback becomes due if nothing changes, in wall-clock ms. The time may be in the past. */
 export function nextFailbackAt(input: FailbackInput): Millis | undefined {
   return betterNode(input)?.from;
 }
@@ -63,21 +63,21 @@ function betterNode(input: FailbackInput): { readonly rank: NodeRank; readonly f
   if (!couldBeBetter(domain, input)) return undefined;
   const owner = input.ranks.find((rank) => rank.node === entry.owner);
   if (owner === undefined) return undefined;
-  // The ranking itself may prefer a worse place (an operator's target, a recent failure): compare places only.
+  // Only the domain preference is compared, because the ranking also reflects an operator's target and recent failures.
   const candidates = input.ranks.filter(
     (rank) => rank.eligible && !rank.lastResort && rank.preference < owner.preference,
   );
   const ready = candidates.flatMap((rank) => {
     const since = input.memberSince.get(rank.node);
-    // An operator moved the service to its owner: it stays there until the better node joins again.
+    // If an operator placed the service, it stays until the preferred node joins again.
     const stays = entry.targetBy === 'operator' && (since ?? 0) <= entry.since;
     return since === undefined || stays ? [] : [{ rank, from: since + service.failbackDelay }];
   });
-  // A second-best node is not worth a move when the best is about to be ready: services would move twice.
+  // Waiting for the best node avoids moving the service twice.
   return ready.sort((a, b) => a.rank.preference - b.rank.preference)[0];
 }
 
-/** Whether some member has a better place than the owner, ready or not: a quick check before all nodes are ranked. */
+/** Whether any member is preferred over the owner, ready or not. This quick check avoids ranking all nodes. */
 function couldBeBetter(domain: FailoverDomain, { entry, memberSince }: FailbackInput): boolean {
   const here = preferenceOf(entry.owner, domain);
   return domain.members.some(({ node }) => memberSince.has(node) && preferenceOf(node, domain) < here);

@@ -1,21 +1,21 @@
 /**
- * Decides how long a node is passed over after a service failed on it: first the other nodes are tried, and when none
- * is left the same node again, after pauses that grow, so that no service is lost to a hiccup.
+ * Decides how long a node is avoided after a service failed on it. The other nodes are tried first. Then the same node
+ * is retried with increasing delays, so that a transient error never leaves a service down permanently.
  */
 import { legacy } from '#src/conditions/legacy.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 
-/** How long a failure counts against a node when others could do, in ms. */
+/** How long other eligible nodes are preferred after a failure. */
 export const FAILURE_TIMEOUT: Millis = 600_000;
 
-/** The pause after the first failure, in ms; doubled by each further one, never longer than the failure timeout. */
+/** The delay after the first failure. Each further failure doubles it, up to the failure timeout. */
 const FIRST_PAUSE: Millis = 60_000;
 
 export interface FailureStanding extends Failure {
-  /** Wall-clock ms from which the node may be tried again. */
+  /** When the node may be retried, in wall-clock ms. */
   readonly retryAt: Millis;
-  /** Still within the failure timeout: other nodes go first. */
+  /** The failure timeout has not expired, so other nodes are preferred. */
   readonly recent: boolean;
 }
 
@@ -29,12 +29,12 @@ export function failureSummary({ why, atStart }: Failure): string {
   return atStart === true ? why : legacy.withoutStart(why);
 }
 
-/** Kind of move to the node. Failed migrations count against `live` only. */
+/** How the service moves to the node. Failed migrations only affect `live`. */
 export type Way = 'start' | 'live';
 
 /**
- * How the failures on this node count at `now` (wall-clock ms); undefined when there is none.
- * A failure from the future (a clock was set back) by more than its pause does not count: every wait is bounded.
+ * Evaluates the failures on a node at `now` (wall-clock ms), if there are any. A failure whose time is more than its
+ * delay in the future is ignored, so that the wait stays bounded after the clock is set back.
  */
 export function failureStanding(
   entry: ServiceEntry,
@@ -54,10 +54,7 @@ export function failureStanding(
   return { ...last, retryAt, recent: now < last.at + failureTimeout };
 }
 
-/**
- * When a service that failed wherever it was tried is worth another look (wall-clock ms): the earliest end of a pause
- * after `now`. Undefined when no pause is running.
- */
+/** Returns the earliest retry time after `now` for a service that failed on every node, in wall-clock ms, if any. */
 export function nextRetryAt(
   entry: ServiceEntry,
   now: Millis,

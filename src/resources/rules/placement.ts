@@ -1,4 +1,4 @@
-/** Ranks the nodes for one service, with reasons in words: for the coordinator that places it, and people who ask. */
+/** Ranks the nodes for one service and gives the reasons, for the coordinator and for operators. */
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
@@ -19,22 +19,22 @@ export interface PlacementNode {
   readonly name: string;
   /** Whether the node is a member of the current view. */
   readonly member: boolean;
-  /** Why the node can't take the service now: "lost: being fenced", "no agent for type vm on this version". */
+  /** Why the node cannot run the service now, such as a pending fence or a missing agent. */
   readonly notReady?: string | undefined;
   /** Whether the reason in `notReady` is the node's standby. */
   readonly standby?: boolean;
-  /** Whether `notReady` will soon pass by itself. */
+  /** Whether `notReady` will soon clear automatically. */
   readonly passing?: boolean;
   /** Sum of the weights of the services that the node owns or starts. */
   readonly load: number;
-  /** Number of these services; `load` when absent. */
+  /** The number of these services. Defaults to `load`. */
   readonly services?: number;
 }
 
-/** Effect of other services and of the node's health on placing this service on one node (relations.ts). */
+/** How other services and the node's health affect the placement on one node (relations.ts). */
 export interface Surroundings {
   readonly objections: readonly Objection[];
-  /** Number of services there with which this one would rather not share the node. */
+  /** The number of services on the node that this one prefers to avoid. */
   readonly company: number;
   /** Number of waiting services of its `keep_together` group that could not follow it to the node. */
   readonly strands: number;
@@ -48,11 +48,11 @@ export interface PlacementInput {
   readonly entry: ServiceEntry;
   /** Wall-clock ms. */
   readonly now: Millis;
-  /** ms; see failed-starts.ts. Default 10 minutes. */
+  /** See failed-starts.ts. Defaults to 10 minutes. */
   readonly failureTimeout?: Millis;
-  /** Node to leave if any other can take the service (relocate without a target). */
+  /** The node to leave if any other is eligible, for a relocation without a target. */
   readonly avoid?: number | undefined;
-  /** `live`: the service is to migrate, so recent failures to migrate count as well. Default `start`. */
+  /** `live` also considers recent failed migrations. Defaults to `start`. */
   readonly way?: Way;
   readonly around?: (node: number) => Surroundings;
 }
@@ -61,29 +61,29 @@ export interface NodeRank {
   readonly node: number;
   readonly name: string;
   readonly eligible: boolean;
-  /** Why the node is not eligible; for an eligible one, what speaks for or against it. In words. */
+  /** Why the node is not eligible or, if it is, the factors for and against it. */
   readonly reasons: readonly string[];
   /** Empty for an eligible node. */
   readonly objections: readonly Objection[];
   /** Whether the node's standby is the only objection. */
   readonly keptByStandby: boolean;
-  /** Place in the failover domain, lower is better: the priority, 0 without order, OUTSIDE_DOMAIN for other nodes. */
+  /** Lower is better. This is the domain priority, 0 in an unordered domain, or OUTSIDE_DOMAIN. */
   readonly preference: number;
   /** Whether the node is the service's target, set by an operator or by failback. */
   readonly asked: boolean;
   /** The service failed here within the failure timeout. */
   readonly lastResort: boolean;
-  /** Rule behind the first objection; undefined for an eligible node. */
+  /** The rule behind the first objection; undefined for an eligible node. */
   readonly obstacle: Obstacle | undefined;
-  /** Whether all objections will soon pass by themselves. */
+  /** Whether all objections will soon clear automatically. */
   readonly passing: boolean;
-  /** Time from which the node may be tried again (wall-clock ms), when a failure there is the only objection. */
+  /** When the node may be retried, in wall-clock ms, if a failure there is the only objection. */
   readonly retryAt: Millis | undefined;
-  /** By CRITERIA, compared from left to right; lower is better. */
+  /** One value for each of CRITERIA, compared from left to right. Lower is better. */
   readonly score: readonly number[];
 }
 
-/** What the numbers of a score stand for: see {@link rank}. */
+/** The meaning of each value in a score. See {@link rank}. */
 export const CRITERIA = [
   ...(['able', 'asked', 'failed', 'left', 'group', 'place'] as const),
   ...(['company', 'owner', 'load', 'id'] as const),
@@ -93,25 +93,25 @@ export const CRITERIA = [
 export const OUTSIDE_DOMAIN = 1000;
 
 /**
- * All nodes, the best first; those that are not eligible last. Eligible nodes are compared by these criteria in turn:
- * the service's target, no recent failure, not the node to leave, all of its `keep_together` group can follow, the
- * failover domain's priority, no other service there (exclusive="2"), the current owner, the least load, the lower id.
- * Unrestricted domains put their members before all other nodes.
+ * Ranks all nodes, best first and ineligible last. Eligible nodes are compared by these criteria, in order: the
+ * service's target, no recent failure, not the node to leave, room for the whole `keep_together` group, priority in the
+ * failover domain, no other services (exclusive="2"), the current owner, the lowest load and the lowest id. The members
+ * of an unrestricted domain precede all other nodes.
  */
 export function rank(input: PlacementInput): readonly NodeRank[] {
   const domain = input.domains.find((candidate) => candidate.name === input.service.domain);
   return input.nodes.map((node) => judge(node, domain, input)).sort(compare);
 }
 
-/** The best node, 0 when none is eligible. */
+/** Returns the best node, or 0 if none is eligible. */
 export function best(ranks: readonly NodeRank[]): number {
   const first = ranks[0];
   return first?.eligible === true ? first.node : 0;
 }
 
 /**
- * A node with a better place in the failover domain than all eligible ones, that is about to become eligible: worth
- * waiting for, since that wait ends by itself. Undefined when there is none, or no node is eligible at all.
+ * Returns a node that is about to become eligible and that the failover domain prefers over all eligible ones. Such a
+ * wait ends automatically, so it is worthwhile. Returns undefined if there is no such node or no eligible node.
  */
 export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   const [first] = ranks;
@@ -134,9 +134,9 @@ export function explain(ranks: readonly NodeRank[]): string[] {
   });
 }
 
-/** The same in one text, in which nodes with the same against them stand together. */
+/** Like `explain`, but as one text that groups the nodes with the same reasons. */
 export function explainTogether(ranks: readonly NodeRank[]): string {
-  // A start that failed on one node after the other failed for one reason, a few seconds apart.
+  // Starts that failed for the same reason a few seconds apart are grouped, although their times differ.
   const same = Map.groupBy(ranks, ({ eligible, reasons, objections }) =>
     (eligible ? reasons : objections.map(({ words, identity }) => identity ?? words)).join('\n'),
   );
@@ -158,7 +158,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
   const failure = failureStanding(entry, node.id, now, input.failureTimeout ?? FAILURE_TIMEOUT, input.way);
   const lastResort = failure?.recent === true;
   const own = ownObjections(node, input, domain, failure);
-  // For a node that is no member, or belongs to another instance, further objections don't matter.
+  // Further objections are irrelevant if the node is not a member or the instance belongs to another node.
   const isOut = own.some(({ kind }) => kind === 'only' || kind === 'member');
   const around = isOut || input.around === undefined ? ALONE : input.around(node.id);
   const against = own.length === 0 ? around.objections : [...own, ...around.objections];
@@ -199,26 +199,26 @@ interface Circumstances {
   readonly around: Surroundings;
 }
 
-/** Points for and against an eligible node, in words. */
+/** Describes the factors for and against an eligible node. */
 function remarks(
   node: PlacementNode,
   { entry, avoid, now }: PlacementInput,
   { domain, failure, around }: Circumstances,
 ): readonly string[] {
-  const said = [
-    entry.target === node.id && entry.targetBy === 'operator' ? 'asked for by an operator' : '',
+  const texts = [
+    entry.target === node.id && entry.targetBy === 'operator' ? 'requested by an operator' : '',
     failure?.recent === true ? `last resort: ${failureText(failure, now, failureReason)}` : '',
-    avoid === node.id ? 'to be left' : '',
-    around.company === 0 ? '' : 'not empty',
-    around.strands === 0 ? '' : `${around.strands} kept together with it can't follow`,
+    avoid === node.id ? 'source of the relocation' : '',
+    around.company === 0 ? '' : 'runs other services',
+    around.strands === 0 ? '' : `cannot run ${around.strands} of its keep_together group`,
     domain === undefined ? '' : domainText(domain, preferenceOf(node.id, domain)),
-    entry.owner === node.id ? 'owns it' : '',
+    entry.owner === node.id ? 'current owner' : '',
     loadText(node),
   ];
-  return said.filter((remark) => remark !== '');
+  return texts.filter((remark) => remark !== '');
 }
 
-/** Objections because of the node's state, the failover domain and earlier failures there. */
+/** Returns the objections that arise from the node's state, the failover domain and earlier failures. */
 function ownObjections(
   node: PlacementNode,
   { service, now }: PlacementInput,
@@ -261,7 +261,7 @@ function loadText({ load, services = load }: PlacementNode): string {
   return load === services ? count : `${count}, load ${load}`;
 }
 
-/** Place of the node in the failover domain; see NodeRank.preference. */
+/** See NodeRank.preference. */
 export function preferenceOf(node: number, domain: FailoverDomain | undefined): number {
   if (domain === undefined) return 0;
   const member = domain.members.find((candidate) => candidate.node === node);

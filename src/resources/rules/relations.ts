@@ -1,13 +1,13 @@
 /**
- * Objections of other services and of the node's health to placing a service on a node: `exclusive`, `depend`,
- * `keep_apart`, `keep_together`, `needs`. `words` is for people; `kind` says which rule it is.
+ * The placement constraints that involve other services or the node's health: `exclusive`, `depend`, `keep_apart`,
+ * `keep_together` and `needs`. In an objection, `words` is the message and `kind` identifies the rule.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { isExclusive, type ServiceIndex } from './service-index.ts';
 import { mayRunOn } from './service-record.ts';
 
-/** Rule that keeps a service off a node. */
+/** A rule that keeps a service off a node. */
 export type Obstacle =
   | 'member'
   | 'ready'
@@ -27,7 +27,7 @@ export interface Objection {
   readonly summary?: string;
   /** Identifies the objection across nodes if its text contains a time. */
   readonly identity?: string;
-  /** Whether the objection will soon pass by itself, because an operation is in progress. */
+  /** Whether the objection will soon clear automatically, because an operation is in progress. */
   readonly passing: boolean;
 }
 
@@ -40,23 +40,23 @@ export interface Unhealthy {
 export interface RelationDeps {
   readonly index: ServiceIndex;
   readonly nodeName: (node: number) => string;
-  /** Why the node does not pass that check; undefined when it does. */
+  /** Returns why the node fails the check, or undefined if it passes. */
   readonly unhealthy: (node: number, check: string) => Unhealthy | undefined;
 }
 
 const NONE: readonly Objection[] = [];
 const SHOWN = 3;
 
-/** All objections but that of `keep_together`. */
+/** Returns all objections except that of `keep_together`. */
 export function objections(deps: RelationDeps, service: ServiceConfig, node: number): readonly Objection[] {
-  if (!isChoosy(deps, service, node)) return NONE;
+  if (!hasConstraints(deps, service, node)) return NONE;
   const found: Objection[] = [];
   const against = (kind: Obstacle, words: string | undefined): void => {
     if (words !== undefined) found.push({ kind, words, passing: false });
   };
   for (const check of service.needs) {
-    const word = deps.unhealthy(node, check);
-    if (word !== undefined) found.push({ kind: 'health', words: word.words, passing: !word.known });
+    const problem = deps.unhealthy(node, check);
+    if (problem !== undefined) found.push({ kind: 'health', words: problem.words, passing: !problem.known });
   }
   for (const id of service.depend) found.push(...dependObjection(deps, service, id, node));
   against('exclusive', exclusiveObjection(deps, service, node));
@@ -65,8 +65,8 @@ export function objections(deps: RelationDeps, service: ServiceConfig, node: num
   return found;
 }
 
-/** Quick check: most services have no such rule, and most nodes no exclusive service. */
-function isChoosy({ index }: RelationDeps, service: ServiceConfig, node: number): boolean {
+/** A quick check, because most services have no constraints and most nodes have no exclusive service. */
+function hasConstraints({ index }: RelationDeps, service: ServiceConfig, node: number): boolean {
   if (service.needs.length > 0 || service.depend.length > 0 || service.keepApart !== undefined) return true;
   return isExclusive(service) || index.exclusive(node).length > 0;
 }
@@ -80,7 +80,7 @@ function dependObjection(
   const needed = index.dependency(id, node);
   const entry = needed === undefined ? undefined : index.entry(needed.id);
   if (needed === undefined || entry === undefined) {
-    return [{ kind: 'depend', words: `${id} has no instance there`, passing: false }];
+    return [{ kind: 'depend', words: `dependency ${id} has no instance on this node`, passing: false }];
   }
   const up = entry.state === 'started';
   if (up && (service.dependMode === 'soft' || entry.owner === node)) return [];
@@ -94,7 +94,7 @@ function mayBeOn(entry: ServiceEntry | undefined, node: number): boolean {
   return entry !== undefined && mayRunOn(entry).includes(node);
 }
 
-/** Whether an operation is in progress that ends by itself. */
+/** Whether an operation is in progress that completes without an operator. */
 export function isOnItsWay({ state, owner }: ServiceEntry): boolean {
   if (state === 'starting' || state === 'stopping' || state === 'checking' || state === 'migrating')
     return true;
@@ -109,36 +109,38 @@ function exclusiveObjection(
   if (service.instanceOf !== undefined) return undefined;
   const alone = isExclusive(service);
   const others = (alone ? index.on(node) : index.exclusive(node)).filter((other) =>
-    isInTheWay(index, service, other),
+    conflicts(index, service, other),
   );
   if (others.length === 0) return undefined;
-  return alone ? `exclusive, and ${names(others)} is there` : `${names(others)} is there, and exclusive`;
+  return alone
+    ? `the service is exclusive, and this node runs ${names(others)}`
+    : `reserved for exclusive service ${names(others)}`;
 }
 
 /**
- * Whether `other` can't share a node with an exclusive service. Those that must share it always can: instances of every
- * node, its `keep_together` group, dependencies, dependents.
+ * Whether `other` cannot share a node with an exclusive service. Services that must share the node are exempt: per-node
+ * instances, the `keep_together` group, dependencies and dependents.
  */
-function isInTheWay(index: ServiceIndex, service: ServiceConfig, other: ServiceConfig): boolean {
+function conflicts(index: ServiceIndex, service: ServiceConfig, other: ServiceConfig): boolean {
   if (other.id === service.id || other.instanceOf !== undefined) return false;
   const grouped = service.keepTogether !== undefined && service.keepTogether === other.keepTogether;
-  return !grouped && !rests(index, service, other) && !rests(index, other, service);
+  return !grouped && !dependsOn(index, service, other) && !dependsOn(index, other, service);
 }
 
-/** Whether `upper` depends on `lower`, also through others, so that both share a node. cluster.xml has no cycles. */
-function rests(index: ServiceIndex, upper: ServiceConfig, lower: ServiceConfig): boolean {
-  return index.dependents(lower.id).some((one) => one.id === upper.id || rests(index, upper, one));
+/** Whether `upper` depends on `lower`, directly or indirectly. cluster.xml has no dependency cycles. */
+function dependsOn(index: ServiceIndex, upper: ServiceConfig, lower: ServiceConfig): boolean {
+  return index.dependents(lower.id).some((one) => one.id === upper.id || dependsOn(index, upper, one));
 }
 
-/** For exclusive="2": number of services with which this one would share the node. */
+/** For exclusive="2", returns the number of services with which this one would share the node. */
 export function company({ index }: RelationDeps, service: ServiceConfig, node: number): number {
   if (service.exclusive !== 2) return 0;
-  return index.on(node).filter((other) => isInTheWay(index, service, other)).length;
+  return index.on(node).filter((other) => conflicts(index, service, other)).length;
 }
 
 /**
- * Objection to a node because the `keep_together` group is on another one; undefined when none of the others has a
- * node. If they are apart against all rules, the first in start order decides.
+ * Objects to a node if the `keep_together` group is on another node. If the group is already split, its first service
+ * in start order decides.
  */
 export function togetherObjection(
   { index, nodeName }: RelationDeps,
@@ -155,7 +157,7 @@ export function togetherObjection(
       const words = `kept together with ${other.id}, which is being stopped on ${nodeName(entry.owner)}`;
       return { kind: 'together', words, passing: true };
     }
-    // One that migrates is awaited at its target: it would be followed back from there for ever.
+    // The group follows a migrating service to its target. Using the source would move the group back and forth.
     const at = entry.state === 'migrating' ? (entry.migration?.to ?? entry.owner) : entry.owner;
     const words = `kept together with ${other.id}, which is on ${nodeName(at)}`;
     held ??= { kind: 'together', words: at === node ? '' : words, passing: false };

@@ -19,7 +19,7 @@ function ofAnother({ context, event }: Moment): boolean {
   return event.node !== context.owner && event.node !== context.migration?.to;
 }
 
-/** State of the service on a node, from its report or a probe. */
+/** Returns the state of the service on a node, from its report or a probe. */
 function found({ event }: Moment): string {
   return 'state' in event ? event.state : '';
 }
@@ -27,7 +27,7 @@ function found({ event }: Moment): string {
 /** Whether the event proves that the owner no longer runs the service. */
 function proven(moment: Moment): boolean {
   const { type } = moment.event;
-  // Two nodes may run it: only a stop of both is a proof about the service.
+  // During a migration either node may run the service, so only a stop on both is proof.
   if (moment.context.migration !== undefined && type !== 'stopped') return false;
   return ofOwner(moment) && (type === 'stopped' || type === 'owner-fenced' || found(moment) === 'stopped');
 }
@@ -48,7 +48,7 @@ function outcome(...outcomes: readonly MigrationOutcome[]): (moment: Moment) => 
 
 export const serviceSetup = setup({
   types: {
-    // Type carriers only; xstate never looks at the values.
+    // These only carry types. xstate never reads the values.
     context: {} as Context,
     events: {} as MachineEvent,
   },
@@ -108,12 +108,12 @@ export const serviceSetup = setup({
   actions: {
     /** Changes the entry. */
     set: assign((_, patch: Patch) => patch),
-    /** Does nothing here: the coordinator reads the orders from the result of a step and carries them out. */
+    /** Does nothing here. The coordinator reads the commands from the result of a step and executes them. */
     order: (_, _order: Order) => {},
   },
 });
 
-/** The entry changes as `change` (service-updates.ts) says. */
+/** Updates the entry with a function from service-updates.ts. */
 export function set<E extends MachineEvent>(
   change: (entry: Context, event: E) => Patch,
 ): {
@@ -123,7 +123,7 @@ export function set<E extends MachineEvent>(
   return { type: 'set', params: ({ context, event }) => change(context, event) };
 }
 
-/** An order to the owner, and to the other side of a migration, as they are after the changes of this step. */
+/** Creates a command for the owner and any migration target, as they are after this step's changes. */
 export function order(type: Order['type']): {
   readonly type: 'order';
   readonly params: (moment: { readonly context: Context }) => Order;
@@ -135,7 +135,7 @@ export function order(type: Order['type']): {
   };
 }
 
-/** An order to the node that the event speaks of, whoever the owner is. */
+/** Creates a command for the event's node, regardless of the owner. */
 export function orderThere(type: Order['type']): {
   readonly type: 'order';
   readonly params: (moment: { readonly event: { readonly node: number } }) => Order;

@@ -1,36 +1,36 @@
 /**
- * Index of the services by node, updated entry by entry, so that placing one among a thousand does not look at all of
- * them again. Created again when cluster.xml changes.
+ * An index of the services by node. It is updated incrementally, so that placing one service does not scan a thousand
+ * others, and it is rebuilt when cluster.xml changes.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { mayRunOn, wantsStart } from './service-record.ts';
 
 export interface ServiceIndex {
-  /** All services, in the order of the file. */
+  /** All services, in file order. */
   readonly services: readonly ServiceConfig[];
   find(id: string): ServiceConfig | undefined;
-  /** Ledger entry of a service; undefined when cluster.xml does not have it. */
+  /** Returns the ledger entry of a service, or undefined if the service is not in cluster.xml. */
   entry(id: string): ServiceEntry | undefined;
-  /** Takes note of an entry; one of an unknown service is ignored. */
+  /** Updates an entry. Entries of unknown services are ignored. */
   set(id: string, entry: ServiceEntry): void;
-  /** Services that wait for the coordinator to find a node, in start order. */
+  /** Services that are waiting for placement, in start order. */
   waiting(): readonly ServiceConfig[];
   /** Services that the node owns, or that migrate to it, in start order. */
   on(node: number): readonly ServiceConfig[];
-  /** Load of the node. Instances of `instances="all"` run on every node and don't count. */
+  /** Excludes instances of `instances="all"`, which run on every node. */
   load(node: number): NodeLoad;
-  /** Instances of the service `id` with instances="all"; none for any other service. */
+  /** Returns the instances of a service with instances="all", and none for any other service. */
   instances(id: string): readonly ServiceConfig[];
-  /** Service that `id` in a `depend` means on that node: the service itself, or its instance there. */
+  /** Resolves the `id` in a `depend` to the service itself or to its instance on the node. */
   dependency(id: string, node: number): ServiceConfig | undefined;
-  /** Services that depend on others in mode `hard`, in the order of the file. */
+  /** Services with a hard dependency, in file order. */
   readonly dependent: readonly ServiceConfig[];
-  /** Whether changes of other services can open or close a node for this one. */
+  /** Whether changes to other services can affect which nodes are eligible for this one. */
   isRelated(service: ServiceConfig): boolean;
-  /** Services that depend on this one in mode `hard`. */
+  /** Services with a hard dependency on this one. */
   dependents(id: string): readonly ServiceConfig[];
-  /** The others that are kept apart from, or together with, this one. */
+  /** The other services in the `keep_apart` or `keep_together` group. */
   apart(service: ServiceConfig): readonly ServiceConfig[];
   together(service: ServiceConfig): readonly ServiceConfig[];
   /** Services with exclusive="1" that the node owns, or that migrate to it. */
@@ -48,7 +48,7 @@ const NONE: readonly ServiceConfig[] = [];
 const NOWHERE: readonly number[] = [];
 const IDLE: NodeLoad = { services: 0, weight: 0 };
 
-/** `entryOf` is asked once for each service. */
+/** `entryOf` is called once for each service. */
 export function createServiceIndex(
   services: readonly ServiceConfig[],
   entryOf: (service: ServiceConfig) => ServiceEntry,
@@ -74,7 +74,7 @@ export function createServiceIndex(
     loads.set(node, { services: count + sign, weight: weight + sign * service.weight });
   }
 
-  function leave(service: ServiceConfig, node: number): void {
+  function remove(service: ServiceConfig, node: number): void {
     if (isExclusive(service))
       alone.set(
         node,
@@ -84,7 +84,7 @@ export function createServiceIndex(
     moveLoad(service, node, -1);
   }
 
-  function come(service: ServiceConfig, node: number): void {
+  function add(service: ServiceConfig, node: number): void {
     if (isExclusive(service)) alone.set(node, [...(alone.get(node) ?? []), service]);
     owned.set(node, (owned.get(node) ?? new Set()).add(service));
     moveLoad(service, node, 1);
@@ -99,8 +99,8 @@ export function createServiceIndex(
     entries.set(id, entry);
     if (wantsStart(entry)) waiting.add(service);
     else waiting.delete(service);
-    for (const node of before) if (!after.includes(node)) leave(service, node);
-    for (const node of after) if (!before.includes(node)) come(service, node);
+    for (const node of before) if (!after.includes(node)) remove(service, node);
+    for (const node of after) if (!before.includes(node)) add(service, node);
   }
 
   for (const service of services) set(service.id, entryOf(service));
@@ -135,12 +135,12 @@ export function createServiceIndex(
   };
 }
 
-/** Whether the service must be alone on its node. An instance of every node can't be: any other may be placed there. */
+/** Whether the service must be alone on its node. A per-node instance never is, or it would block every node. */
 export function isExclusive({ exclusive, instanceOf }: ServiceConfig): boolean {
   return exclusive === 1 && instanceOf === undefined;
 }
 
-/** Services by priority, the highest first; then exclusive ones, while there are empty nodes; else as in the file. */
+/** Sorts by descending priority, then exclusive services first (while nodes are still empty), then in file order. */
 export function inStartOrder(services: readonly ServiceConfig[]): readonly ServiceConfig[] {
   const need = (service: ServiceConfig): number => (isExclusive(service) ? 0 : 1);
   return services.toSorted((a, b) => b.priority - a.priority || need(a) - need(b));

@@ -1,10 +1,9 @@
 /**
- * State machine of one service: its states, and the orders to nodes that go with them. The coordinator runs it over
- * ledger entries; its snapshot is the entry, so that the next coordinator goes on where this one was.
+ * The state machine of one service, and the commands that it sends to nodes. The coordinator runs it on ledger entries.
+ * The entry is the machine's snapshot, so the next coordinator can continue from the same point.
  *
- * An owner is given up only on proof: its stop succeeded, it was found or reported stopped, it was fenced, or an
- * operator confirms it (disable of a failed service). That no other node runs the service is for the coordinator to
- * know.
+ * The owner is only cleared on proof: the stop succeeded, the service was found or reported stopped, the node was
+ * fenced, or an operator disabled the failed service. The coordinator must verify that no other node runs the service.
  */
 
 import { getInitialSnapshot, transition } from 'xstate';
@@ -17,19 +16,19 @@ import { contradiction, UNTOUCHED } from './service-record.ts';
 import * as update from './service-updates.ts';
 import { type Context, withCause, withWord } from './service-updates.ts';
 
-/** The owner is proven not to run the service any more: `after` says what follows. */
+/** The service is proven stopped on its owner. `after` determines the next state. */
 const released = [
   { guard: 'provenThenDisable', target: 'disabled', actions: [set(update.released)] },
   { guard: 'proven', target: 'stopped', actions: [set(update.released)] },
 ] as const;
 
-/** A person is needed. What may run outside the cluster is not over either when its node is fenced: `error` stays then. */
+/** An operator must intervene. `error` outlasts a fence, which would not stop a copy outside the cluster. */
 const stopFailed = [
   { guard: 'ranAway', target: 'error', actions: [set(update.stopFailed)] },
   { guard: 'ofOwner', target: 'failed', actions: [set(update.stopFailed)] },
 ] as const;
 
-/** As above, after a stop: the owner may also start it again in place, at once or after a pause. */
+/** Like `released`, but the owner may also restart the service in place, immediately or after a delay. */
 const stopDone = [
   { guard: 'provenThenPause', target: 'recovering', actions: [set(update.pausing)] },
   {
@@ -40,19 +39,19 @@ const stopDone = [
   ...released,
 ] as const;
 
-/** A new view's report while the stop should be under way: the order may be lost, so it is given again. */
+/** A report in a new view means that the stop command may have been lost, so it is sent again. */
 const reportedWhileStopping = [
   ...stopDone,
   { guard: 'ownerNotStopped', actions: [set(() => ({})), order('stop')] },
 ] as const;
 
-/** A node's report shows an owner that the ledger did not know. */
+/** A node's report reveals an owner that the ledger does not record. */
 const foundOutside = [
   { guard: 'unownedRuns', target: 'started', actions: [set(update.foundRunningUnowned)] },
   { guard: 'unownedUnclear', target: 'checking', actions: [set(update.foundUnclear), order('probe')] },
 ] as const;
 
-/** A node of the migration no longer runs anything: the other one is stopped, as ordered. */
+/** One node of the migration no longer runs anything, so the requested stop continues on the other. */
 const oneIsLeft = { guard: 'ofPair', actions: [set(update.oneLeft), order('stop')] } as const;
 
 const stopNow = { target: 'stopping', actions: [set(update.stopFor), order('stop')] } as const;
@@ -63,7 +62,7 @@ const makeWay = {
   actions: [set(update.withdrawn), order('stop')],
 } as const;
 
-/** The stop is already under way: afterwards the service does not restart in place. */
+/** The stop is already in progress, so only the restart in place is canceled. */
 const makeWayAfterwards = { guard: 'restartsInPlace', actions: [set(update.withdrawn)] } as const;
 
 /** Events of a service without an owner, which waits for a node or for an operator. */
@@ -210,8 +209,8 @@ export const serviceMachine = serviceSetup.createMachine({
           target: 'checking',
           actions: [set(update.oneLeft), order('probe')],
         },
-        // The source reports `stopped` only after a new boot, and nothing can come to it. A target that reports
-        // `stopped` proves nothing: the service may still be on its way.
+        // The source only reports `stopped` after a reboot, and cannot receive the service. The same report from the
+        // target proves nothing, because the service may still arrive.
         reported: {
           guard: 'sourceStopped',
           target: 'checking',
@@ -251,12 +250,12 @@ export const serviceMachine = serviceSetup.createMachine({
         'owner-fenced': [oneIsLeft, ...released],
         reported: [...reportedWhileStopping],
         withdraw: makeWayAfterwards,
-        // The stop is under way: only what follows changes.
+        // The stop is in progress, so only the action after it changes.
         stop: { actions: [set(update.stopFor)] },
         disable: { actions: [set(update.stopFor)] },
       },
     },
-    /** With an owner, its stop is under way; without one, the service waits for a node. */
+    /** With an owner, the stop is in progress. Without one, the service is waiting for a node. */
     recovering: {
       on: {
         ...waiting,
@@ -279,7 +278,7 @@ export const serviceMachine = serviceSetup.createMachine({
         ],
       },
     },
-    /** A stop failed. `after` keeps what was to follow, for the time when the owner has been fenced. */
+    /** A stop failed. `after` keeps the pending action until the owner has been fenced. */
     failed: {
       on: {
         'owner-fenced': [{ ...oneIsLeft, target: 'stopping' }, ...released],
@@ -297,16 +296,16 @@ export const serviceMachine = serviceSetup.createMachine({
   },
 });
 
-/** `transition` creates an actor for each call, whose initial snapshot nobody reads: all calls share one. */
+/** `transition` creates an actor for each call and never reads its initial snapshot, so all calls share one. */
 const first = getInitialSnapshot(serviceMachine);
-const asked: typeof serviceMachine = Object.create(serviceMachine, {
+const sharedMachine: typeof serviceMachine = Object.create(serviceMachine, {
   getInitialSnapshot: { value: () => first },
 });
 
 /**
- * Applies one event: returns the new entry, and the orders to carry out once that entry is in force. An event without a
- * meaning in this state (a stale answer, a refused command) leaves everything as it is. An entry that contradicts
- * itself turns to `error` first. Pure; never throws for any entry and event.
+ * Applies one event. Returns the new entry, and the commands to execute once that entry is active. An event that does
+ * not apply in this state (a stale response or a refused command) changes nothing. An inconsistent entry first moves to
+ * `error`. Never throws.
  */
 export function step(entry: ServiceEntry, event: ServiceEvent, by: StepContext): StepResult {
   const wrong = contradiction(entry);
@@ -316,12 +315,12 @@ export function step(entry: ServiceEntry, event: ServiceEvent, by: StepContext):
   if (refused !== undefined) {
     return { entry: sound, orders: [], accepted: false, refusal: refused };
   }
-  // A later version has written this entry: only an operator's `disable` may overwrite it.
+  // A newer version wrote this entry, so only an operator's `disable` may overwrite it.
   if (entry.foreignState !== undefined && event.type !== 'disable')
     return { entry, orders: [], accepted: false, refusal: undefined };
   const { state, foreignState: _read, ...context } = sound;
   const before = serviceMachine.resolveState({ value: state, context });
-  const [after, actions] = transition(asked, before, { ...event, by });
+  const [after, actions] = transition(sharedMachine, before, { ...event, by });
   if (after === before) return { entry: sound, orders: [], accepted: false, refusal: undefined };
   const next: ServiceState = after.value;
   return {
@@ -336,13 +335,13 @@ export function step(entry: ServiceEntry, event: ServiceEvent, by: StepContext):
   };
 }
 
-/** Entry with its fields always in the same order, so that equal entries are equal as text. */
+/** Builds the entry with a fixed field order, so that equal entries serialize identically. */
 function asEntry(state: ServiceState, context: Context, since: Millis): ServiceEntry {
   const { owner, migration, lastOwner, after, target, targetBy, held } = context;
   const { frozen, restarts, failedOn, notTo, unsteady, partial, why } = context;
   const onTheWay = state === 'migrating' || state === 'stopping' || state === 'failed';
   const way = onTheWay && migration !== undefined ? { migration } : {};
-  const wish = targetBy === undefined ? { target } : { target, targetBy };
+  const placement = targetBy === undefined ? { target } : { target, targetBy };
   const runs = state === 'started' || state === 'checking';
   const stays = runs || state === 'migrating';
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
@@ -357,6 +356,6 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
   };
-  const where = { state, owner, ...way, lastOwner, after, ...wish };
+  const where = { state, owner, ...way, lastOwner, after, ...placement };
   return { ...where, held, frozen, restarts, ...failures, ...series, ...parts, ...origin, since, why };
 }

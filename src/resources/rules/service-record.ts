@@ -1,11 +1,11 @@
-/** Checks on one ledger entry of a service: its initial value, whether it waits for a node, whether it is sound. */
+/** The initial ledger entry of a service, and checks of an entry's state and consistency. */
 import { legacy } from '#src/conditions/legacy.ts';
 import type { Cause } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-/** Fields of an entry without an owner or a history. */
+/** The fields of an entry without an owner or a history. */
 export const UNTOUCHED: Omit<ServiceEntry, 'state' | 'since' | 'why'> = {
   owner: 0,
   lastOwner: 0,
@@ -17,9 +17,9 @@ export const UNTOUCHED: Omit<ServiceEntry, 'state' | 'since' | 'why'> = {
   failedOn: [],
 };
 
-/** The entry of a service that the ledger has never held, at `now` (wall-clock ms). */
+/** Creates the entry of a service that is new to the ledger, at `now` (wall-clock ms). */
 export function newEntry({ autostart }: ServiceConfig, now: Millis): ServiceEntry {
-  const why = autostart ? 'not started yet' : 'autostart is off: waits for an operator to enable it';
+  const why = autostart ? 'not started yet' : 'autostart is off; waiting for an operator to enable it';
   const cause = { of: why, initial: true } as const;
   return { state: autostart ? 'stopped' : 'disabled', ...UNTOUCHED, cause, since: now, why };
 }
@@ -46,7 +46,7 @@ export function needsEnable({ state, held }: Pick<ServiceEntry, 'state' | 'held'
   return state === 'disabled' || held;
 }
 
-/** Every node on which the service may run, the owner first. Whatever keeps it from running twice must use this. */
+/** Returns every node that may run the service, owner first. All checks against duplicate starts must use this. */
 export function mayRunOn({ owner, migration }: ServiceEntry): readonly number[] {
   if (owner === 0) return NOWHERE;
   return migration === undefined ? [owner] : [owner, migration.to];
@@ -75,23 +75,23 @@ export function wantsStart(entry: ServiceEntry): boolean {
   );
 }
 
-/** Why the entry contradicts itself, which puts the service in `error`; undefined when it is sound. */
+/** Describes an inconsistency in the entry, which puts the service in `error`, or returns undefined. */
 export function contradiction(entry: ServiceEntry): string | undefined {
   switch (entry.state) {
     case 'uninitialized':
     case 'stopped':
     case 'disabled':
-      return entry.owner === 0 ? undefined : `recorded as ${entry.state}, yet owned by node ${entry.owner}`;
+      return entry.owner === 0 ? undefined : `recorded as ${entry.state}, but owned by node ${entry.owner}`;
     case 'starting':
     case 'started':
     case 'checking':
     case 'stopping':
     case 'failed':
-      return entry.owner > 0 ? undefined : `recorded as ${entry.state}, yet on no node`;
+      return entry.owner > 0 ? undefined : `recorded as ${entry.state}, but has no owner`;
     case 'migrating':
       if (entry.owner > 0 && entry.migration !== undefined && entry.migration.to !== entry.owner)
         return undefined;
-      return 'recorded as migrating, yet not from one node to another';
+      return 'recorded as migrating, but has no valid source and target';
     case 'recovering':
     case 'error':
       return undefined;

@@ -1,5 +1,5 @@
 /**
- * Changes that each event makes to a service's entry besides its state: the data side of service-machine.ts. Every
+ * The changes that each event makes to a service's entry, apart from the state that service-machine.ts sets. Every
  * function takes the current entry and returns the fields that change.
  */
 
@@ -14,22 +14,22 @@ import { byOperator, causeOf, pausedOn } from './service-record.ts';
 /** The entry without its state, which the machine itself holds. */
 export type Context = Omit<ServiceEntry, 'state'>;
 export type Patch = Partial<Context>;
-/** An event together with the moment and the configuration it meets. */
+/** An event with the current time and configuration. */
 export type MachineEvent = ServiceEvent & { readonly by: StepContext };
 export type EventOf<T extends ServiceEvent['type']> = Extract<MachineEvent, { readonly type: T }>;
 
-/** Failures kept for each node: enough to reach the longest pause between tries. */
+/** This many failures per node are enough to reach the longest retry delay. */
 const FAILURES_KEPT = 5;
 
-/** Notes who gave a command, and when: those who come later ask for it. */
+/** Records which operator gave a command, and when. */
 export function withWord(entry: Context, event: ServiceEvent, now: Millis): Context {
   if (!('who' in event) || event.who === undefined) return entry;
-  const said = { who: event.who, at: now };
-  if (event.type === 'freeze') return { ...entry, frozenBy: entry.frozenBy ?? said };
+  const request = { who: event.who, at: now };
+  if (event.type === 'freeze') return { ...entry, frozenBy: entry.frozenBy ?? request };
   if (event.type === 'thaw' || event.type === 'convalesce') return entry;
-  // What Picket moves along with another service was not asked for itself.
+  // The operator did not request a move that Picket makes to follow another service.
   if ('why' in event && event.why !== undefined) return entry;
-  return { ...entry, told: { ...said, verb: event.type } };
+  return { ...entry, told: { ...request, verb: event.type } };
 }
 
 /** Keeps the `cause` that describes the new reason. A reason that a released version wrote stays without one. */
@@ -40,12 +40,12 @@ export function withCause(before: Context, after: Context): Context {
 }
 
 export function placed(entry: Context, event: EventOf<'start'>): Patch {
-  const wished = entry.target === event.node;
+  const isTarget = entry.target === event.node;
   return {
     owner: event.node,
-    // The target is kept until the service runs there: the view may change before it does.
-    target: wished ? event.node : 0,
-    targetBy: wished ? entry.targetBy : undefined,
+    // The target is kept until the service runs there, because the view may change first.
+    target: isTarget ? event.node : 0,
+    targetBy: isTarget ? entry.targetBy : undefined,
     after: undefined,
     choice: event.choice && {
       node: event.node,
@@ -58,7 +58,7 @@ export function placed(entry: Context, event: EventOf<'start'>): Patch {
   };
 }
 
-/** The service leaves its node, whatever was to follow there; its `target` is kept. */
+/** The service leaves its node instead of running the pending action. Its `target` is kept. */
 export function withdrawn(_: Context, event: EventOf<'withdraw'>): Patch {
   return { after: 'relocate', why: event.why };
 }
@@ -67,39 +67,39 @@ export function running(entry: Context, event: EventOf<'started'>): Patch {
   return { ...worksOn(entry, event.node), why: `started on ${name(event, event.node)}` };
 }
 
-/** Somebody moved the service there on purpose: failback leaves it alone. */
+/** The service was moved deliberately, so failback does not move it back. */
 export function followed(entry: Context, event: EventOf<'found-elsewhere'>): Patch {
   return {
     ...worksOn(entry, event.node),
     owner: event.node,
     lastOwner: entry.lastOwner,
     targetBy: 'operator',
-    why: `found running on ${name(event, event.node)}: somebody moved it there without Picket`,
+    why: `found running on ${name(event, event.node)} (moved outside Picket)`,
   };
 }
 
-/** The service to be stopped runs on another node than expected: it is stopped there, and `after` stays. */
+/** A service that must stop was found on another node. It is stopped there, and `after` is kept. */
 export function pursued(entry: Context, event: EventOf<'found-elsewhere'>): Patch {
-  const why = `found running on ${name(event, event.node)}, and stopped there`;
+  const why = `found running on ${name(event, event.node)}; stopping it there`;
   return { owner: event.node, lastOwner: entry.lastOwner, why };
 }
 
-/** The service was found running on its node. A `disable` that a freeze holds back stays in `after`. */
+/** The service was found running on its node. A `disable` that a freeze defers stays in `after`. */
 export function foundRunning(entry: Context, event: EventOf<'reported' | 'probed'>): Patch {
   const disableLater = entry.frozen && entry.after === 'disable';
   return {
     ...worksOn(entry, event.node),
     after: disableLater ? 'disable' : undefined,
     why: disableLater
-      ? `found running on ${name(event, event.node)} although disabled; frozen: left alone until thawed`
+      ? `found running on ${name(event, event.node)} although disabled; frozen: unmanaged until thawed`
       : `found running on ${name(event, event.node)}`,
   };
 }
 
-/** A frozen service may run on the node: nothing is touched, the node stays owner, a stop or probe awaits the thaw. */
+/** A frozen service may be running. The node stays the owner, and the stop or probe is deferred until the thaw. */
 export function leftAlone(entry: Context, event: EventOf<'probed'>): Patch {
   const after = entry.after === 'disable' ? 'disable' : 'look';
-  const why = `may run on ${name(event, event.node)} (${event.reason}); frozen: left alone until thawed`;
+  const why = `may be running on ${name(event, event.node)} (${event.reason}); frozen: unmanaged until thawed`;
   return { after, why };
 }
 
@@ -125,9 +125,9 @@ export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
   };
 }
 
-/** The service stays on its owner. For a while, failback does not try again a target to which it could not migrate. */
+/** The service stays on its owner, and failback temporarily avoids the target of the failed migration. */
 export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
-  const words = `the migration to ${name(event, event.to)} ${event.outcome === 'interrupted' ? 'was broken off' : 'failed'}`;
+  const text = `migration to ${name(event, event.to)} ${event.outcome === 'interrupted' ? 'aborted' : 'failed'}`;
   const notTo =
     event.outcome === 'interrupted'
       ? entry.notTo
@@ -135,7 +135,7 @@ export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
   return {
     migration: undefined,
     notTo,
-    why: `still on ${name(event, entry.owner)}: ${words}: ${event.reason}`,
+    why: `still on ${name(event, entry.owner)}; ${text}: ${event.reason}`,
   };
 }
 
@@ -147,14 +147,14 @@ export function fallenBack(entry: Context, event: EventOf<'migrated'>): Patch {
     after: 'relocate',
     target: event.to,
     targetBy: entry.migration?.by,
-    why: `${why}; migrate="fallback": stopping it, to be started there`,
+    why: `${why}; relocating instead (migrate="fallback")`,
   };
 }
 
 /**
- * Neither node runs the service: recovery is that of any failure, but without a restart in place, which requires that
- * the owner was the only one throughout (S3). The service may have run on the target. It is placed like any other, and
- * may return to the old node.
+ * Neither node runs the service. It is recovered as after any failure, except that a restart in place requires that the
+ * owner was the only node to run it (S3), and it may have run on the target. It is therefore placed normally, and may
+ * return to the old node.
  */
 export function diedOnTheWay(entry: Context, event: EventOf<'migrated'>): Patch {
   const choice = chooseRecovery(event.by.service, entry.restarts, event.by.now);
@@ -164,28 +164,28 @@ export function diedOnTheWay(entry: Context, event: EventOf<'migrated'>): Patch 
     after: isPlaced ? 'next-node' : choice.after,
     target: 0,
     restarts: choice.restarts,
-    why: `${died(event)}; ${isPlaced ? 'to be started again' : choice.why}`,
+    why: `${died(event)}; ${isPlaced ? 'restarting' : choice.why}`,
   };
 }
 
 export function lostSightOf(entry: Context, event: EventOf<'migrated'>): Patch {
-  const words = `nobody can tell whether it runs on ${name(event, event.node)} or ${name(event, event.to)}`;
-  const why = `${words} after its migration (${event.reason})`;
-  if (entry.frozen) return { why: `${why}; frozen: asked again and again, left alone until thawed` };
-  return { after: entry.after ?? 'relocate', why: `${why}: stopping it on both` };
+  const text = `may be running on ${name(event, event.node)} or ${name(event, event.to)}`;
+  const why = `${text} after the migration (${event.reason})`;
+  if (entry.frozen) return { why: `${why}; frozen: probed repeatedly, but unmanaged until thawed` };
+  return { after: entry.after ?? 'relocate', why: `${why}; stopping it on both nodes` };
 }
 
 export function foundTwice(_: Context, event: EventOf<'migrated'>): Patch {
   return { after: undefined, why: twice([name(event, event.node), name(event, event.to)]) };
 }
 
-/** A node of the migration no longer runs the service: the other one becomes its owner. */
+/** One node of the migration no longer runs the service, so the remaining node becomes the owner. */
 export function oneLeft(entry: Context, event: EventOf<'owner-fenced' | 'reported'>): Patch {
   const { owner, migration } = entry;
   const left = event.node === owner ? (migration?.to ?? owner) : owner;
   const way = `from ${name(event, owner)} to ${name(event, migration?.to ?? 0)}`;
-  const proof = event.type === 'reported' ? 'it has booted since' : event.why;
-  const why = `migrated ${way}, and ${name(event, event.node)} runs it no more (${proof}): asking ${name(event, left)}`;
+  const proof = event.type === 'reported' ? 'node rebooted' : event.why;
+  const why = `no longer running on ${name(event, event.node)} (${proof}) after the migration ${way}; probing ${name(event, left)}`;
   return { owner: left, lastOwner: event.node, migration: undefined, why };
 }
 
@@ -195,7 +195,7 @@ export function startFailed(entry: Context, event: EventOf<'start-failed'>): Pat
     target: 0,
     targetBy: undefined,
     failedOn: withFailure(entry.failedOn, event, event.node, event.reason, { atStart: true }),
-    why: `start failed on ${name(event, event.node)}: ${event.reason}; stopping it there`,
+    why: `start failed on ${name(event, event.node)}: ${event.reason}; cleaning up`,
   };
 }
 
@@ -204,7 +204,7 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
   const unsteady = anotherFailure(entry, { node: event.node, now, why: event.reason });
   const choice = chooseRecovery(service, entry.restarts, now, unsteady);
   const { after, restarts } = choice;
-  // After a steady run here, failures on other nodes are old: those nodes are worth another try.
+  // After a stable run here, the failures on other nodes are old, so those nodes may be retried.
   const elsewhere = unsteady.count === 1 ? worthATry(entry.failedOn, event.node) : entry.failedOn;
   const mayReturn = choice.mayReturn === true ? ({ worthATry: true } as const) : {};
   const failed = withFailure(elsewhere, event, event.node, event.reason, mayReturn);
@@ -218,12 +218,12 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
   };
 }
 
-/** The service restarts in place after a pause, or goes elsewhere when its node can't take it. `targetBy` is kept. */
+/** The service restarts in place after a delay, or elsewhere if its node is not eligible. `targetBy` is kept. */
 export function pausing(entry: Context): Patch {
   return { owner: 0, lastOwner: entry.owner, after: undefined, held: false, target: entry.owner };
 }
 
-/** Failures on nodes other than `but` only make them the last resort, without a pause: much may have changed since. */
+/** Removes the retry delay of all nodes except `but`, because conditions may have changed. They stay a last resort. */
 function worthATry(failures: readonly Failure[], but: number): readonly Failure[] {
   return failures.map((failure) => (failure.node === but ? failure : { ...failure, worthATry: true }));
 }
@@ -235,12 +235,12 @@ export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {
   };
 }
 
-/** The service is proven to run nowhere. That completes what `after` asked for. */
+/** The service is proven not to run anywhere, which completes the action in `after`. */
 export function released(
   entry: Context,
   event: EventOf<'stopped' | 'owner-fenced' | 'reported' | 'probed' | 'migrated'>,
 ): Patch {
-  // A stop follows a failure on the owner; every other event means that the owner itself is gone or has restarted.
+  // A stop follows a failure on the owner. Every other event means that the owner itself is gone or has restarted.
   const failedOn = event.type === 'stopped' ? entry.failedOn : worthATry(entry.failedOn, entry.owner);
   const [detail, consequence] = whatFollows(entry, event);
   const summary = `${proof(event)}${detail}`;
@@ -257,15 +257,15 @@ export function released(
   };
 }
 
-/** `why` stays: it says what made the restart necessary. */
+/** `why` is kept because it explains the restart. */
 export function restartingInPlace(entry: Context): Patch {
   return { after: undefined, target: 0, lastOwner: entry.owner };
 }
 
-/** A node's report shows that the service may run there, while the ledger knew of no owner. */
+/** A node reports that it may be running a service that has no owner in the ledger. */
 export function foundUnclear(_: Context, event: EventOf<'reported'>): Patch {
   const { reason = '' } = event;
-  const why = `may run on ${name(event, event.node)}${reason === '' ? '' : ` (${reason})`}: checking`;
+  const why = `may be running on ${name(event, event.node)}${reason === '' ? '' : ` (${reason})`}; probing`;
   return { owner: event.node, after: undefined, held: false, why };
 }
 
@@ -273,9 +273,9 @@ export function foundRunningUnowned(entry: Context, event: EventOf<'reported'>):
   return { ...foundRunning(entry, event), owner: event.node, held: false };
 }
 
-/** A disabled service runs or may run on a node: `after` keeps the operator's directive in force. */
+/** A disabled service is or may be running on a node. `after` preserves the operator's directive. */
 export function foundThoughDisabled(_: Context, event: EventOf<'reported'>): Patch {
-  const found = event.state === 'running' ? 'found running' : 'may run';
+  const found = event.state === 'running' ? 'found running' : 'may be running';
   return {
     owner: event.node,
     after: 'disable',
@@ -286,7 +286,7 @@ export function foundThoughDisabled(_: Context, event: EventOf<'reported'>): Pat
 export function stillUnclear(entry: Context, event: EventOf<'probed'>): Patch {
   return {
     after: entry.after ?? 'relocate',
-    why: `may run on ${name(event, event.node)} (${event.reason}): stopping it there first`,
+    why: `may be running on ${name(event, event.node)} (${event.reason}); stopping it there first`,
   };
 }
 
@@ -329,14 +329,14 @@ export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'reloc
   };
 }
 
-/** A stop in progress, or to be ordered now, ends as the operator's command says; `disable` outweighs the others. */
+/** Sets the action after a current or new stop from the operator's command. `disable` takes precedence over `stop`. */
 export function stopFor(entry: Context, event: EventOf<'disable' | 'stop' | 'restart' | 'relocate'>): Patch {
   const move = event.type === 'restart' || event.type === 'relocate';
   const after = entry.after === 'disable' && !move ? 'disable' : event.type;
   return { ...(move ? enabled(entry, event) : { target: 0, ...byOperator(event.type) }), after };
 }
 
-/** The service runs nowhere any more, as the members found or an operator confirms. */
+/** The members or an operator have confirmed that the service no longer runs anywhere. */
 export function cleanedUp(entry: Context): Patch {
   return {
     owner: 0,
@@ -401,23 +401,23 @@ function proof(event: EventOf<'stopped' | 'owner-fenced' | 'reported' | 'probed'
 }
 
 function died(event: EventOf<'migrated'>): string {
-  const words = `found stopped on both ${name(event, event.node)} and ${name(event, event.to)} after its migration`;
-  return event.reason === '' ? words : `${words} (${event.reason})`;
+  const text = `found stopped on both ${name(event, event.node)} and ${name(event, event.to)} after the migration`;
+  return event.reason === '' ? text : `${text} (${event.reason})`;
 }
 
 function whatFollows(entry: Context, event: MachineEvent): readonly [detail: string, consequence: string] {
   if (entry.after === 'disable') return ['; disabled', ''];
   if (entry.after === 'stop') return [' by an operator', ''];
   if (entry.frozen) {
-    if (event.by.maintenance === true) return ['', '; maintenance: not started anywhere before that ends'];
-    return ['', `; frozen: not started anywhere until thawed (picket thaw ${event.by.service.id})`];
+    if (event.by.maintenance === true) return ['', '; maintenance: stays stopped until maintenance ends'];
+    return ['', `; frozen: stays stopped until thawed (picket thaw ${event.by.service.id})`];
   }
   const last = entry.failedOn.at(-1);
   return [last?.node === entry.owner ? ` (failed: ${failureReason(last)})` : '', '; to be started'];
 }
 
 function twice(names: readonly string[]): string {
-  return `active on ${names.join(' and ')}`;
+  return `running on ${names.length === 2 ? 'both ' : ''}${names.join(' and ')}`;
 }
 
 function name(event: MachineEvent, node: number): string {

@@ -1,18 +1,18 @@
 /**
- * Effect of events on a service while the cluster is in maintenance: as if an operator had frozen it. Services that
- * really are frozen stay so afterwards, and no others.
+ * During maintenance, every service handles events as if it were frozen. Afterwards, only the services that an operator
+ * actually froze remain frozen.
  */
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceEvent, StepContext, StepResult } from './service-events.ts';
 import { step } from './service-machine.ts';
 import { byOperator } from './service-record.ts';
 
-/** As {@link step}, but a service is held as if frozen while `by.maintenance` is set. */
+/** Like {@link step}, but treats the service as frozen while `by.maintenance` is set. */
 export function stepOrHold(entry: ServiceEntry, event: ServiceEvent, by: StepContext): StepResult {
   if (by.maintenance !== true || event.type === 'freeze' || entry.foreignState !== undefined)
     return step(entry, event, by);
   if (event.type === 'thaw') {
-    // Actions that follow a thaw wait for the end of the maintenance.
+    // The actions that follow a thaw are deferred until maintenance ends.
     const thawed = entry.frozen ? { ...entry, frozen: false, ...byOperator('thaw') } : entry;
     return { entry: thawed, orders: [], accepted: true, refusal: undefined };
   }
@@ -22,7 +22,7 @@ export function stepOrHold(entry: ServiceEntry, event: ServiceEvent, by: StepCon
   return { ...result, entry: { ...result.entry, frozen: entry.frozen } };
 }
 
-/** Whether a stop (of a disabled service) or a probe is due that a freeze or maintenance held back until now. */
+/** Whether a stop (of a disabled service) or a probe that a freeze or maintenance deferred is now due. */
 export function isOverdue({ state, after, frozen }: ServiceEntry): boolean {
   return state === 'started' && (after === 'disable' || after === 'look') && !frozen;
 }

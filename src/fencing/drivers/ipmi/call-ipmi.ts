@@ -1,11 +1,11 @@
 /**
- * The built-in fence_ipmi: switches and reads power through a BMC. It speaks IPMI itself (lan/), and runs ipmitool for
- * what that can't.
+ * The built-in fence_ipmi, which switches and reads the power through a BMC. It implements IPMI itself (lan/), and falls
+ * back to ipmitool for anything that it does not support.
  *
- * Calls are quick first, then patient. A BMC that is there answers the first question of a session within milliseconds;
- * two seconds of silence mean that it is not, and the next method gets its turn. A BMC that was silent gets more time
- * when it is asked the like again within a minute, and always from then on if it did answer. A BMC that has opened a
- * session and then falls silent is alive: it gets the rest of the device's timeout.
+ * Timeouts start short and grow. A working BMC responds to the first request within milliseconds, so after two seconds
+ * without a response the next method is tried. The BMC gets more time if the same kind of call is repeated within a
+ * minute, and keeps the longer timeout if it then responds. A BMC that opens a session and then stops responding is
+ * alive, so it gets the rest of the device's timeout.
  */
 
 import type { FenceDevice } from '#src/config/model.ts';
@@ -30,8 +30,8 @@ import { runLan } from './run-lan.ts';
 import { openedBefore, readSession, type Session } from './session.ts';
 import { fitsEnvironment, type IpmiSettings, readSettings } from './settings.ts';
 
-const ASKED_AGAIN_WITHIN: Millis = 60_000;
-const ORDERS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> = {
+const RETRY_WINDOW: Millis = 60_000;
+const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> = {
   off: 'off',
   on: 'on',
   reboot: 'cycle',
@@ -45,14 +45,14 @@ interface Task extends Call {
 
 const NO_SHELL = /shell is disabled/i;
 
-/** Answers what needs no BMC. */
+/** Handles the actions that do not contact the BMC. */
 export function askIpmi({ attributes }: FenceDevice, question: AgentQuestion): Answer {
   if (question === 'metadata') return { kind: 'ok', text: IPMI_METADATA };
   const settings = readSettings(attributes);
   return settings.kind === 'unfit' ? failed('refused', settings.reason) : { kind: 'ok', text: '' };
 }
 
-/** Never rejects; settles within the device's timeout and the seconds it takes to kill ipmitool. */
+/** Never rejects. Settles within the device's timeout plus the time needed to kill ipmitool. */
 export async function callIpmi(
   ports: AgentPorts,
   device: FenceDevice,
@@ -62,18 +62,18 @@ export async function callIpmi(
 ): Promise<Answer> {
   if (action === 'metadata' || action === 'validate-all') return askIpmi(device, action);
   const answer = await withCall(ports, device, cancel, (call) =>
-    carryOut({ ...call, order: ORDERS[action] }),
+    execute({ ...call, order: COMMANDS[action] }),
   );
   return action === 'monitor' && answer.kind === 'power' ? { kind: 'ok', text: '' } : answer;
 }
 
-async function carryOut(call: Task): Promise<Answer> {
+async function execute(call: Task): Promise<Answer> {
   const { learned, settings, ports, left } = call;
   if (call.cancel?.aborted === true) return CALLED_OFF;
-  // The time of a password_script must not make the BMC look slow.
+  // The run time of a password_script must not be attributed to the BMC.
   if (call.keeper.next === undefined) await call.password();
   const suites = suitesFor(settings, learned);
-  const again = ports.clock.now() - (learned.silentAt[kindOf(call)] ?? -Infinity) < ASKED_AGAIN_WITHIN;
+  const again = ports.clock.now() - (learned.silentAt[kindOf(call)] ?? -Infinity) < RETRY_WINDOW;
   const first = await throughSuites(call, suites, learned.slow || again ? ATTENTIVE : quick(settings));
   if (first.kind !== 'unopened') return first;
   const second = left() > 0 ? await throughSuites(call, first.suites, UNHURRIED) : first;
@@ -84,7 +84,7 @@ function kindOf({ order }: Task): 'reading' | 'order' {
   return order === 'status' ? 'reading' : 'order';
 }
 
-/** One session: Picket's own, or that of ipmitool where the settings or the BMC's ways need it. */
+/** Runs one session with the built-in client, or with ipmitool if the settings or the BMC require it. */
 async function inSession(call: Call, suite: string, listening: Listening, order: IpmiOrder): Promise<Run> {
   if (usesIpmitool(call)) return runIpmitool(call, suite, listening, order);
   const own = await runLan(call, suite, listening, order);
@@ -97,30 +97,30 @@ async function inSession(call: Call, suite: string, listening: Listening, order:
   return run;
 }
 
-/** The BMC answers, but opened no session with these suites. */
+/** The BMC responds, but did not open a session with these cipher suites. */
 interface Unopened {
   readonly kind: 'unopened';
   readonly suites: readonly string[];
 }
 
-/** Tries suite after suite until one opens a session. `saidOld`: the BMC has just said that it only knows IPMI 1.5. */
+/** Tries each suite until one opens a session. `reportedV15`: the BMC has just claimed to support only IPMI 1.5. */
 async function throughSuites(
   call: Task,
   suites: readonly string[],
   listening: Listening,
-  saidOld = false,
+  reportedV15 = false,
 ): Promise<Answer | Unopened> {
   const { learned, settings, ports, left } = call;
   const unopened: string[] = [];
   for (const suite of suites) {
-    const asked = ports.clock.now();
+    const startedAt = ports.clock.now();
     const run = await inSession(call, suite, listening, call.order);
     if (run.kind === 'failed') return run;
     const { session } = run;
     if (session.kind !== 'hindered') {
       learned.suite = suite;
       learned.silentAt = {};
-      learned.slow = ports.clock.now() - asked > 2 * settings.patience;
+      learned.slow = ports.clock.now() - startedAt > 2 * settings.patience;
       return meaning(session);
     }
     switch (session.by) {
@@ -130,18 +130,17 @@ async function throughSuites(
         unopened.push(suite);
         break;
       case 'silent':
-        // Only every other silence is remembered: a BMC that is gone for good must not hold up the next method for
-        // long.
+        // Only every second timeout is remembered, so that a permanently dead BMC does not keep delaying the next method.
         if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
-        else learned.silentAt[kindOf(call)] = asked;
+        else learned.silentAt[kindOf(call)] = startedAt;
         learned.slow = false;
         return failed('silent', silence(settings, firstAnswers(listening)));
       case 'stalled':
         learned.suite = suite;
-        return patiently(call, suite, asked);
+        return retryAfterStall(call, suite, startedAt);
       case 'only-old':
-        // The BMC may have come back between the two first questions: then it is there now, and answers both.
-        if (!saidOld && left() > 0) return throughSuites(call, suites, listening, true);
+        // The BMC may have come back between the first two requests, in which case it now responds to both.
+        if (!reportedV15 && left() > 0) return throughSuites(call, suites, listening, true);
         return failed('refused', run.refusal);
       case 'refused':
       case 'denied':
@@ -154,12 +153,12 @@ async function throughSuites(
 }
 
 /**
- * Asks on after a BMC fell silent in its session. The order may be under way: a slow BMC must not get it twice, as it
- * might take as long for each. So the power is read first.
+ * Retries after a BMC stopped responding within a session. The power is read first, because the command may still be in
+ * progress, and a slow BMC might take just as long to execute it a second time.
  */
-async function patiently(call: Task, suite: string, asked: Millis): Promise<Answer> {
+async function retryAfterStall(call: Task, suite: string, startedAt: Millis): Promise<Answer> {
   const { ports, settings, order, left } = call;
-  const gaveUp = (): Answer => failed('timeout', stalled(settings, ports.clock.now() - asked));
+  const gaveUp = (): Answer => failed('timeout', stalled(settings, ports.clock.now() - startedAt));
   const orders: readonly IpmiOrder[] = order === 'off' || order === 'on' ? ['status', order] : [order];
   if (order === 'cycle') return gaveUp();
   for (const next of orders) {
@@ -182,7 +181,7 @@ function meaning(session: Exclude<Session, { kind: 'hindered' }>): Answer {
   return { kind: 'ok', text: '', readOff: session.on === false };
 }
 
-/** Runs ipmitool once for fence_ipmi, within what is left of the device's timeout. */
+/** Runs ipmitool once, within the remainder of the device's timeout. */
 async function runIpmitool(call: Call, suite: string, listening: Listening, order: IpmiOrder): Promise<Run> {
   const { ports, settings, learned, left, cancel } = call;
   const given = await call.password();
@@ -192,7 +191,7 @@ async function runIpmitool(call: Call, suite: string, listening: Listening, orde
   const timeout = left();
   const command = { file: settings.program, args, env, timeout, ...(input !== undefined && { input }) };
   const outcome = await runTool(ports, command, cancel);
-  if (outcome.kind !== 'exited') return notEnded(outcome, settings, timeout);
+  if (outcome.kind !== 'exited') return abnormalExit(outcome, settings, timeout);
   if (input !== undefined && NO_SHELL.test(outcome.stderr)) {
     learned.noShell = true;
     return runIpmitool(call, suite, listening, order);
@@ -205,7 +204,7 @@ async function runIpmitool(call: Call, suite: string, listening: Listening, orde
   };
 }
 
-function notEnded(
+function abnormalExit(
   outcome: Exclude<CommandOutcome, { kind: 'exited' }>,
   settings: IpmiSettings,
   timeout: Millis,
@@ -214,7 +213,7 @@ function notEnded(
     case 'not-started':
       return failed(
         'missing',
-        `${settings.program} can't be run: ${outcome.reason} (is the package ipmitool installed?)`,
+        `cannot run ${settings.program}: ${outcome.reason} (is the ipmitool package installed?)`,
       );
     case 'timed-out':
       return failed(

@@ -1,4 +1,4 @@
-/** One call of fence_ipmi: what it knows of its BMC, and how long it may take. */
+/** The context of one fence_ipmi call: the known properties of the BMC, and the deadline. */
 
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from '#src/fencing/drivers/driver.ts';
@@ -15,18 +15,18 @@ export interface Call {
   readonly ports: AgentPorts;
   readonly device: FenceDevice;
   readonly settings: IpmiSettings;
-  /** Runs password_script once at most; over a kept session it is not needed. */
+  /** Runs password_script at most once. A kept session does not need it. */
   readonly password: () => ReturnType<typeof passwordOf>;
   readonly learned: Learned;
   readonly keeper: Keeper;
-  /** Milliseconds that are left of the device's timeout. */
+  /** The remainder of the device's timeout. */
   readonly left: () => Millis;
   readonly cancel: AbortSignal | undefined;
-  /** Aborted when the call is cancelled or its time is over. */
+  /** Aborted when the call is canceled or times out. */
   readonly stop: AbortSignal;
 }
 
-/** End of one session, or of the attempt at one. `refusal` is for an administrator, where the BMC has refused. */
+/** The outcome of a session or a login attempt. `refusal` is the message to show if the BMC refused. */
 export type Run = { readonly kind: 'ran'; readonly session: Session; readonly refusal: string } | Failed;
 
 export async function withCall<T>(
@@ -65,7 +65,7 @@ export function usesIpmitool({ settings, learned }: Pick<Call, 'settings' | 'lea
   return settings.ipmitoolFor !== undefined || learned.foreign;
 }
 
-/** A program that prints the password is run as fence-agents do: by the shell, its output without the line end. */
+/** Runs password_script as fence-agents does: in a shell, with trailing whitespace removed from its output. */
 export async function passwordOf(
   ports: AgentPorts,
   { passwordScript, password }: IpmiSettings,
@@ -77,10 +77,10 @@ export async function passwordOf(
   const outcome = await runTool(ports, { file: '/bin/sh', args: ['-c', passwordScript], timeout }, cancel);
   if (outcome.kind === 'cancelled') return CALLED_OFF;
   if (outcome.kind === 'timed-out')
-    return failed('timeout', `password_script did not end within ${seconds(timeout)}`);
+    return failed('timeout', `password_script timed out after ${seconds(timeout)}`);
   const text = outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trimEnd() : '';
   if (text !== '') return { kind: 'password', text };
-  const words =
+  const output =
     outcome.kind === 'exited' ? lastOutput({ stdout: '', stderr: outcome.stderr }, attributes) : '';
-  return failed('refused', `password_script printed no password${words === '' ? '' : `: ${words}`}`);
+  return failed('refused', `password_script printed no password${output === '' ? '' : `: ${output}`}`);
 }

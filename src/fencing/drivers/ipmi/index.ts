@@ -35,8 +35,8 @@ export const ipmiDriver: BuiltInDriver = {
   async readWatchdog(ports, device, cancel) {
     const reading = await readBmcWatchdog(ports, device, cancel);
     if (reading.kind === 'failed') return reading.reason;
-    if (!reading.running) return 'its timer does not run';
-    return reading.use === BY_THE_SYSTEM ? reading : 'its timer belongs to the firmware or the boot loader';
+    if (!reading.running) return 'the timer is not running';
+    return reading.use === BY_THE_SYSTEM ? reading : 'the timer was set by the firmware or the boot loader';
   },
   inspect: inspectBmc,
   setupAttributes: (agent) => (NEEDS_LANPLUS.test(agent) ? { lanplus: '1' } : {}),
@@ -64,7 +64,7 @@ export function readBmcWatchdog(
 async function readTimer(call: Call): Promise<Timer | Failed> {
   const { ports, settings, keeper, stop } = call;
   if (usesIpmitool(call))
-    return failed('refused', `the watchdog of ${settings.host} is not read through ipmitool`);
+    return failed('refused', `reading the watchdog of ${settings.host} through ipmitool is not supported`);
   const live = await anySession(call);
   if (live.kind === 'failed') return live;
   const response = await live.session.ask(GET_WATCHDOG_TIMER, { within: settings.patience, cancel: stop });

@@ -11,20 +11,20 @@ import { login } from './ipmitool-call.ts';
 import { anySession } from './obtain.ts';
 import { fitsEnvironment, type IpmiSettings, readSettings, SUITES } from './settings.ts';
 
-/** Privileges that may switch power: Chassis Control needs operator or more (IPMI 2.0, table G-1). */
-const ENOUGH: readonly string[] = ['OPERATOR', 'ADMINISTRATOR', 'OEM'];
+/** Chassis Control requires operator privilege or higher (IPMI 2.0, table G-1). */
+const POWER_PRIVILEGES: readonly string[] = ['OPERATOR', 'ADMINISTRATOR', 'OEM'];
 
 export function maySwitchPower(privilege: string): boolean {
-  return ENOUGH.includes(privilege);
+  return POWER_PRIVILEGES.includes(privilege);
 }
 
 const SESSION = ['session', 'info', 'active'];
 
 const LONGEST_INSPECTION: Millis = 50_000;
 const LONGEST_CALL: Millis = 10_000;
-const EACH_ANSWER: Millis = 4_000;
+const RESPONSE_TIMEOUT: Millis = 4_000;
 
-/** Undefined when the BMC can't be asked. Never rejects; settles within a minute. */
+/** Returns undefined if the BMC cannot be queried. Never rejects, and settles within a minute. */
 export async function inspectBmc(ports: AgentPorts, device: FenceDevice): Promise<DeviceDetails | undefined> {
   if (device.agent !== IPMI_AGENT) return inspectWithIpmitool(ports, device);
   const found = await withCall(ports, { ...device, timeout: LONGEST_INSPECTION }, undefined, (call) =>
@@ -36,7 +36,7 @@ export async function inspectBmc(ports: AgentPorts, device: FenceDevice): Promis
 async function inspectInSession(call: Call): Promise<DeviceDetails | undefined> {
   const live = await anySession(call);
   if (live.kind === 'failed') return undefined;
-  const wait = { within: EACH_ANSWER, cancel: call.stop };
+  const wait = { within: RESPONSE_TIMEOUT, cancel: call.stop };
   const { guid, serials, granted, limit } = await askAbout((request) => live.session.ask(request, wait));
   call.keeper.keep(live);
   return details(identityOf([guid], serials), lower(granted, limit));
@@ -74,7 +74,7 @@ export async function localGuid(files: Pick<Files, 'stat'>, commands: Commands):
   return outcome.kind === 'exited' && outcome.code === 0 ? systemGuid(outcome.stdout) : undefined;
 }
 
-/** GUID in the output of `ipmitool mc guid`, of older and newer versions. */
+/** Extracts the GUID from the output of `ipmitool mc guid`, in both old and new versions. */
 export function systemGuid(text: string | undefined): string | undefined {
   return field(text, 'System GUID');
 }
@@ -88,11 +88,11 @@ async function privilegeOf(
     field(session, name),
   );
   if (user === undefined || channel === undefined) return granted;
-  const words = ['channel', 'getaccess', String(Number(channel)), user];
-  return lower(granted, field(await askBmc(ports, access, words), 'Privilege Level'));
+  const commandArgs = ['channel', 'getaccess', String(Number(channel)), user];
+  return lower(granted, field(await askBmc(ports, access, commandArgs), 'Privilege Level'));
 }
 
-/** Lower privilege of the session's and the user's: some BMCs open a session for more than they grant. */
+/** Returns the lower of the session's and the user's privilege, because some BMCs open a session above the limit. */
 function lower(granted: string | undefined, limit: string | undefined): string | undefined {
   return [granted, limit].find((level) => level !== undefined && !maySwitchPower(level)) ?? granted ?? limit;
 }
@@ -103,18 +103,18 @@ function field(text: string | undefined, name: string): string | undefined {
   return value === '' ? undefined : value;
 }
 
-/** Login to a BMC, as cluster.xml gives it to the agent. */
+/** The BMC credentials that cluster.xml passes to the agent. */
 interface IpmiAccess {
   readonly settings: IpmiSettings;
   readonly password: string;
-  /** Cipher suites to try, the first that opens a session is right. */
+  /** The cipher suites to try. The first one that opens a session is used. */
   readonly suites: readonly string[];
 }
 
-/** Agents that speak IPMI 1.5 unless told otherwise; the others are for newer BMCs. */
+/** Agents that use IPMI 1.5 by default. The others are for newer BMCs. */
 const OLD_BY_DEFAULT: ReadonlySet<string> = new Set(['fence_ipmilan', 'fence_idrac', 'fence_imm']);
 
-/** Login of a device's agent; undefined without a password, or if ipmitool can't take the attributes. Never rejects. */
+/** Returns undefined if the password is unavailable or ipmitool cannot use the attributes. Never rejects. */
 export async function ipmiAccess(ports: AgentPorts, device: FenceDevice): Promise<IpmiAccess | undefined> {
   const lanplus = OLD_BY_DEFAULT.has(programOf(device)) ? '0' : '1';
   const attributes = asAgentReads(device);
@@ -126,14 +126,14 @@ export async function ipmiAccess(ports: AgentPorts, device: FenceDevice): Promis
   return { settings, password: password.text, suites: settings.protocol === 'lan' ? [''] : suites };
 }
 
-/** Output of one ipmitool command; undefined when it fails in any way or takes longer than 10 s. Never rejects. */
+/** Returns the output of an ipmitool command, or undefined if it fails or takes more than 10 s. Never rejects. */
 async function askBmc(
   { commands }: Pick<AgentPorts, 'commands'>,
   { settings, password, suites: [suite = ''] }: IpmiAccess,
-  words: readonly string[],
+  commandArgs: readonly string[],
 ): Promise<string | undefined> {
   const { args, env } = login(settings, password, suite, { seconds: 2, tries: 1 });
-  const command = { file: settings.program, args: [...args, ...words], env, timeout: LONGEST_CALL };
+  const command = { file: settings.program, args: [...args, ...commandArgs], env, timeout: LONGEST_CALL };
   const outcome = await runTool({ commands }, command);
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
 }

@@ -1,4 +1,4 @@
-/** Builds the calls of ipmitool: one session each, secrets in the environment, no question that nobody would answer. */
+/** Builds ipmitool calls that use one session each, pass secrets in the environment and avoid needless requests. */
 import type { Listening } from './listening.ts';
 import type { IpmiSettings } from './settings.ts';
 
@@ -10,14 +10,14 @@ export interface IpmitoolCall {
   readonly input: string | undefined;
 }
 
-/** Commands of ipmitool, as its shell repeats them. */
+/** ipmitool commands, as its shell echoes them. */
 export const OFF = 'chassis power off';
 export const STATUS = 'chassis power status';
 
 /**
- * Arguments for the login. `-C` is always given: without it ipmitool first asks the BMC for its suites, which takes up
- * to 10 s where that is not answered. `-E` and `-K` take the password and K_g from the environment, which only root and
- * the same user can read.
+ * Builds the login arguments. Without `-C`, ipmitool first queries the BMC's cipher suites, which takes up to 10 s if the
+ * BMC ignores the query. `-E` and `-K` read the password and K_g from the environment, which only root and the same
+ * user can read.
  */
 export function login(
   settings: IpmiSettings,
@@ -44,9 +44,9 @@ export function login(
 }
 
 /**
- * Arguments for an order. `-v` makes ipmitool say why it opened no session; it still shows no secret. `thenRead`: an
- * order off is followed by a reading in the same session, through ipmitool's shell; without the last command, `exit`,
- * that shell would never end.
+ * Builds the arguments for a power command. `-v` makes ipmitool report why a login failed, without revealing secrets.
+ * With `thenRead`, a power-off is followed by a reading in the same session, through ipmitool's shell. That shell only
+ * terminates on an explicit `exit`.
  */
 export function ipmitoolCall(
   settings: IpmiSettings,

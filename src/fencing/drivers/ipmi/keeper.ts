@@ -1,4 +1,4 @@
-/** Holds open sessions with a BMC while its node may have to be fenced. At all other times each is closed after its call. */
+/** Keeps BMC sessions open while a node may have to be fenced. Otherwise, each session is closed after its call. */
 import type { Cancel, Datagrams, Millis } from '#src/host/ports.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import { perDaemon } from './memory.ts';
@@ -7,29 +7,29 @@ import type { IpmiSettings } from './settings.ts';
 export interface Live {
   readonly kind: 'live';
   readonly session: BmcSession;
-  /** How long its login took. */
+  /** The duration of the login. */
   readonly loginMs: Millis;
 }
 
 export interface Keeper {
-  /** Sessions are kept until the returned function is called, by all who hold. */
+  /** Keeps sessions open until every holder has called its returned function. */
   hold(): Cancel;
-  /** Whether another session should be opened ahead. */
+  /** Whether another session should be opened in advance. */
   readonly wantsMore: boolean;
-  /** The session that is next to be taken. */
+  /** The session that `take` would return. */
   readonly next: Live | undefined;
-  /** A login ahead that is under way; its session is kept by the time this resolves. */
+  /** An advance login in progress. Its session has been stored by the time this resolves. */
   opening: Promise<unknown> | undefined;
   take(): Live | undefined;
-  /** Keeps the session if it is wanted, and closes it otherwise. */
+  /** Keeps the session if it is needed, and closes it otherwise. */
   keep(live: Live): void;
-  /** The order has left: what is kept serves the readings after it, and nothing more is opened ahead. */
+  /** Called when the power command is sent. The kept sessions serve the readings, and no more are opened in advance. */
   ordered(): void;
   closeAll(): void;
 }
 
-/** One for the order and the first reading, one for the second reading. */
-const MOST = 2;
+/** One session is for the command and the first reading, and one is for the second reading. */
+const MAX_SESSIONS = 2;
 
 function createKeeper(): Keeper {
   const idle: Live[] = [];
@@ -38,7 +38,7 @@ function createKeeper(): Keeper {
   const closeAll = (): void => {
     for (const { session } of idle.splice(0)) session.close();
   };
-  const hasRoom = (): boolean => holds.size > 0 && idle.length < MOST;
+  const hasRoom = (): boolean => holds.size > 0 && idle.length < MAX_SESSIONS;
   return {
     hold() {
       const mine = {};
@@ -69,7 +69,7 @@ function createKeeper(): Keeper {
 
 const keepers = perDaemon(createKeeper);
 
-/** A session serves only the very login with which it was opened. */
+/** A session is only reused with exactly the settings that opened it. */
 export function keeperOf(datagrams: Datagrams, settings: IpmiSettings): Keeper {
   return keepers(datagrams, JSON.stringify(settings));
 }

@@ -1,18 +1,18 @@
-/** How long fence_ipmi waits for the answers of a BMC. */
+/** The response timeouts of fence_ipmi. */
 import type { Millis } from '#src/host/ports.ts';
 import type { IpmiSettings } from './settings.ts';
 
-/** The wait for each answer as ipmitool takes it: `seconds`, and a second more for each of the further `tries`. */
+/** A response timeout in ipmitool's terms. The first try waits `seconds`, and each further try one second longer. */
 export interface Listening {
   readonly seconds: number;
   readonly tries: number;
 }
 
-/** For a BMC that was silent a moment ago, or is known to be slow: 9 s for each answer. */
+/** For a BMC that recently timed out or is known to be slow: 9 s per response. */
 export const ATTENTIVE: Listening = { seconds: 4, tries: 2 };
-/** For a BMC that answers, but does not open a session at once. */
+/** For a BMC that responds, but is slow to open a session. */
 export const UNHURRIED: Listening = { seconds: 4, tries: 1 };
-/** For a BMC that has opened a session: 25 s for each answer. */
+/** For a BMC that has opened a session: 25 s per response. */
 export const PATIENT: Listening = { seconds: 12, tries: 2 };
 
 export function quick({ patience }: IpmiSettings): Listening {
@@ -23,7 +23,7 @@ export function eachAnswer({ seconds, tries }: Listening): Millis {
   return 1_000 * (tries * seconds + (tries * (tries - 1)) / 2);
 }
 
-/** The wait for a sign of life: two questions are asked, the second for BMCs that know no IPMI 2.0. */
+/** The timeout for the first response covers two requests. The second is for BMCs without IPMI 2.0. */
 export function firstAnswers(listening: Listening): Millis {
   return 2 * eachAnswer(listening);
 }

@@ -1,4 +1,4 @@
-/** Remembers, per daemon, how each BMC is reached fastest and which ones need more patience. */
+/** Remembers, per daemon, the fastest way to reach each BMC and which BMCs need longer timeouts. */
 
 import type { Datagrams, Millis } from '#src/host/ports.ts';
 import { type IpmiSettings, SUITES } from './settings.ts';
@@ -7,21 +7,21 @@ export interface Learned {
   /** The cipher suite that opened a session. */
   suite: string | undefined;
   /**
-   * When the BMC was silent to a reading and to an order, if nothing was heard of it since; monotonic ms. Two times, as
-   * the device of a node that falls silent is checked: a silence met then must not delay the shot that follows.
+   * When a reading and a command last timed out (monotonic ms), unless the BMC has responded since. They are separate
+   * because the device of a late node is checked first, and a timeout in that check must not delay the fence.
    */
   silentAt: { reading?: Millis; order?: Millis };
-  /** The BMC only answered when it was given more time. */
+  /** The BMC only responded with a longer timeout. */
   slow: boolean;
-  /** This host's ipmitool has no shell to give two commands to. */
+  /** This host's ipmitool has no shell, so it cannot run two commands in one session. */
   noShell: boolean;
-  /** Protocol of the last session that Picket has opened itself. */
+  /** The protocol of the last session that the built-in client opened. */
   spoken: IpmiSettings['protocol'] | undefined;
-  /** Picket could not log in itself, and ipmitool could. */
+  /** The built-in client could not log in, but ipmitool could. */
   foreign: boolean;
 }
 
-/** A store for each daemon, by its Datagrams: two daemons in one process (tests, the simulator) share nothing. */
+/** Keys a store by the daemon's Datagrams, so that daemons in one process (tests, the simulator) share nothing. */
 export function perDaemon<T>(fresh: () => T): (datagrams: Datagrams, key: string) => T {
   const stores = new WeakMap<Datagrams, Map<string, T>>();
   return (datagrams, key) => {
@@ -48,9 +48,9 @@ export function recall(datagrams: Datagrams, { host, port, protocol, user }: Ipm
   return learned(datagrams, JSON.stringify([host, port, protocol, user]));
 }
 
-/** Cipher suites to try: the configured one and no other; else the one that worked before, the others after it. */
+/** Returns only the configured cipher suite if there is one. Otherwise, the suite that last worked comes first. */
 export function suitesFor({ suite, protocol }: IpmiSettings, known: Learned): readonly string[] {
   if (suite !== undefined) return [suite];
-  if (protocol === 'lan') return SUITES.slice(0, 1); // IPMI 1.5 has none
+  if (protocol === 'lan') return SUITES.slice(0, 1); // IPMI 1.5 has no cipher suites.
   return known.suite === undefined ? SUITES : [known.suite, ...SUITES.filter((one) => one !== known.suite)];
 }

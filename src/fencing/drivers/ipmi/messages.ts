@@ -1,4 +1,4 @@
-/** Explains to an administrator why a BMC could not be used: what was seen, and what that most often is. */
+/** The error messages of fence_ipmi, with the most likely causes. */
 import { meaningfulLines, redact, seconds } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
@@ -6,44 +6,45 @@ import type { IpmiSettings } from './settings.ts';
 
 const LONGEST_LINE = 300;
 
-/** Lines that ipmitool prints in any case, or that explain nothing. */
-const UNTELLING =
+/** Lines that ipmitool always prints, or that explain nothing. */
+const NOISE =
   /^(Error: )?Unable to establish|^Loading IANA|^Close Session command failed|^Could not open socket|VSO Capabilities|Invalid completion code|Discovered IPMB|HPM\.x/;
 
-/** Those that BMCs give for the commands of a fence (IPMI 2.0, table 5-2). */
+/** The completion codes that BMCs return for fencing commands (IPMI 2.0, table 5-2). */
 const COMPLETION_CODES: Readonly<Record<number, string>> = {
-  192: 'it is busy',
-  193: 'it does not know the command',
-  195: 'it ran out of time',
-  204: 'it does not take the data',
-  209: 'its firmware is being updated',
-  210: 'it is starting',
-  212: 'the privilege is too low',
-  213: 'not in its present state',
+  192: 'busy',
+  193: 'invalid command',
+  195: 'timeout while processing the command',
+  204: 'invalid data in the request',
+  209: 'firmware update in progress',
+  210: 'initialization in progress',
+  212: 'insufficient privilege',
+  213: 'not supported in the present state',
 };
 
-type Advice = (who: string, settings: IpmiSettings) => string;
+type Advice = (bmc: string, settings: IpmiSettings) => string;
 
 const REFUSALS = {
-  password: (who, { user }) => `${who} refuses the password of user "${user}"`,
-  user: (who, { user }) => `${who} does not know the user "${user}", or does not let it in over the network`,
-  key: (who, { kg }) =>
+  password: (bmc, { user }) => `${bmc} rejected the password of user "${user}"`,
+  user: (bmc, { user }) =>
+    `${bmc} has no user "${user}", or does not allow that user to log in over the network`,
+  key: (bmc, { kg }) =>
     kg === undefined
-      ? `${who} has a key K_g of its own: give it in hexadecimal_kg`
-      : `${who} has another key K_g than hexadecimal_kg says`,
-  role: (who, { user, privilege }) =>
-    `${who} does not let user "${user}" in as ${privilege.toLowerCase()}: privlvl="operator" is enough to switch power`,
-  privilege: (who, { user, privilege }) =>
-    `${who} does not let user "${user}" switch the power as ${privilege.toLowerCase()}: it needs operator`,
-  full: (who) =>
-    `${who} has no session to spare: others are open, or it needs a restart (ipmitool mc reset cold)`,
-  'only-old': (who) => `${who} only knows IPMI 1.5: lanplus="0"`,
-  name: (_, { host }) => `the address ${host} can't be found: give a number, not a name`,
+      ? `${bmc} requires a K_g key; set it in hexadecimal_kg`
+      : `${bmc} has a K_g key that does not match hexadecimal_kg`,
+  role: (bmc, { user, privilege }) =>
+    `${bmc} denied ${privilege.toLowerCase()} privilege to user "${user}"; privlvl="operator" is sufficient for fencing`,
+  privilege: (bmc, { user, privilege }) =>
+    `${bmc} does not allow user "${user}" to switch the power with ${privilege.toLowerCase()} privilege; operator privilege is required`,
+  full: (bmc) =>
+    `${bmc} has no free session; close other sessions or restart the BMC (ipmitool mc reset cold)`,
+  'only-old': (bmc) => `${bmc} only supports IPMI 1.5; set lanplus="0"`,
+  name: (_, { host }) => `cannot resolve ${host}; use an IP address instead of a host name`,
 } satisfies Record<string, Advice>;
 
 export type Refusal = keyof typeof REFUSALS;
 
-/** ipmitool's messages, tried in this order. The patterns were seen with ipmi_sim or in its source. */
+/** ipmitool's messages, matched in this order. The patterns come from runs against ipmi_sim and from its source. */
 const SIGNS: readonly (readonly [RegExp, Refusal])[] = [
   [/RAKP 2 HMAC is invalid|Activate Session command failed|Invalid password/i, 'password'],
   [
@@ -62,43 +63,43 @@ export function explain(what: Refusal, settings: IpmiSettings): string {
   return REFUSALS[what](`the BMC ${settings.host}`, settings);
 }
 
-/** Why ipmitool opened no session, or why the BMC refused its command. */
+/** Explains why ipmitool could not open a session, or why the BMC refused its command. */
 export function refusal(
   stderr: string,
   settings: IpmiSettings,
   secrets: Readonly<Record<string, string>>,
 ): string {
-  const who = `the BMC ${settings.host}`;
+  const bmc = `the BMC ${settings.host}`;
   const known = SIGNS.find(([pattern]) => pattern.test(stderr))?.[1];
   if (known !== undefined) return explain(known, settings);
-  const last = meaningfulLines(stderr).findLast((line) => !UNTELLING.test(line));
-  return `ipmitool could not use ${who}: ${redact(last ?? 'it gave no reason', secrets).slice(0, LONGEST_LINE)}`;
+  const last = meaningfulLines(stderr).findLast((line) => !NOISE.test(line));
+  return `ipmitool could not use ${bmc}: ${redact(last ?? 'no error message', secrets).slice(0, LONGEST_LINE)}`;
 }
 
-export function silence({ host, port }: IpmiSettings, heard: Millis): string {
-  const why = 'wrong address, IPMI over LAN switched off, no cable, or the BMC has no power';
-  return `no answer from ${host} (UDP ${port}) within ${seconds(heard)}: ${why}`;
+export function silence({ host, port }: IpmiSettings, elapsed: Millis): string {
+  const why = 'check the address, the cable, the power to the BMC, and that IPMI over LAN is enabled';
+  return `no answer from ${host} (UDP ${port}) within ${seconds(elapsed)}; ${why}`;
 }
 
 export function unsent({ host, port }: IpmiSettings, why: string): string {
-  return `nothing can be sent to ${host} (UDP ${port}): ${why}`;
+  return `cannot send to ${host} (UDP ${port}): ${why}`;
 }
 
-/** A response that is of no use; with completion code 0 it was too short. */
+/** Describes an unusable response. Completion code 0 means that the response was too short. */
 export function denial({ host }: IpmiSettings, command: string, code: number): string {
-  if (code === 0) return `the BMC ${host} answers ${command} with too few bytes`;
+  if (code === 0) return `the BMC ${host} sent a truncated response to ${command}`;
   const meaning = COMPLETION_CODES[code];
-  return `the BMC ${host} refuses ${command}: completion code ${hex(code)}${meaning === undefined ? '' : ` (${meaning})`}`;
+  return `the BMC ${host} refused ${command} with completion code ${hex(code)}${meaning === undefined ? '' : ` (${meaning})`}`;
 }
 
 export function noSession({ host, user }: IpmiSettings, suites: readonly string[]): string {
-  return `the BMC ${host} answers, but does not open a session for user "${user}" with cipher suite ${suites.join(' or ')}`;
+  return `the BMC ${host} responds, but did not open a session for user "${user}" with cipher suite ${suites.join(' or ')}`;
 }
 
 export function noSuite({ host }: IpmiSettings, suites: readonly string[]): string {
-  return `the BMC ${host} does not know cipher suite ${suites.join(' or ')}; set cipher="3", or what its documentation says`;
+  return `the BMC ${host} does not support cipher suite ${suites.join(' or ')}; set cipher="3" or the suite listed in its documentation`;
 }
 
 export function stalled({ host }: IpmiSettings, waited: Millis): string {
-  return `the BMC ${host} opened a session and did not answer in it within ${seconds(waited)}`;
+  return `the BMC ${host} opened a session, but then did not respond within ${seconds(waited)}`;
 }

@@ -1,8 +1,8 @@
-/** Metadata of the built-in fence_ipmi, in the format of the fence agent API: nothing has to be run to know it. */
+/** The static metadata of the built-in fence_ipmi, in the format of the fence agent API. */
 
 interface Parameter {
   readonly name: string;
-  /** Name in old configuration files. */
+  /** The name in old configuration files. */
   readonly old?: string;
   readonly required?: true;
   readonly type: 'string' | 'boolean' | 'integer' | 'select';
@@ -14,8 +14,8 @@ interface Parameter {
 const PARAMETERS: readonly Parameter[] = [
   { name: 'ip', old: 'ipaddr', required: true, type: 'string', text: 'Address of the BMC' },
   { name: 'ipport', type: 'integer', fallback: '623', text: 'UDP port of the BMC' },
-  { name: 'username', old: 'login', type: 'string', text: 'User of the BMC' },
-  { name: 'password', old: 'passwd', type: 'string', text: 'Password of that user' },
+  { name: 'username', old: 'login', type: 'string', text: 'BMC user name' },
+  { name: 'password', old: 'passwd', type: 'string', text: 'BMC password' },
   {
     name: 'password_script',
     old: 'passwd_script',
@@ -26,57 +26,57 @@ const PARAMETERS: readonly Parameter[] = [
     name: 'lanplus',
     type: 'boolean',
     fallback: '1',
-    text: 'IPMI 2.0; 0 is IPMI 1.5, which without this attribute is spoken to BMCs that know no other',
+    text: 'Use IPMI 2.0 (1) or IPMI 1.5 (0); if unset, IPMI 1.5 is used only for BMCs without IPMI 2.0',
   },
   {
     name: 'cipher',
     type: 'integer',
-    text: 'Cipher suite; without it 17, and 3 where the BMC refuses that',
+    text: 'Cipher suite; the default is 17, with a fallback to 3',
   },
   {
     name: 'privlvl',
     type: 'select',
     options: ['callback', 'user', 'operator', 'administrator'],
     fallback: 'administrator',
-    text: 'Privilege to ask for; operator is enough to switch power',
+    text: 'Privilege level to request; operator is sufficient to switch the power',
   },
   {
     name: 'auth',
     type: 'select',
     options: ['none', 'password', 'md2', 'md5'],
-    text: 'Kind of login of IPMI 1.5',
+    text: 'IPMI 1.5 authentication type',
   },
-  { name: 'hexadecimal_kg', type: 'string', text: 'Key K_g of the BMC, in hexadecimal digits' },
+  { name: 'hexadecimal_kg', type: 'string', text: 'K_g key of the BMC, in hexadecimal' },
   { name: 'target', type: 'string', text: 'IPMB address behind the BMC' },
   {
     name: 'ipmitool_timeout',
     type: 'integer',
     fallback: '1',
-    text: 'Seconds of silence, twice, after which the BMC counts as not there',
+    text: 'Response timeout in seconds; the BMC is considered unreachable after two timeouts',
   },
   {
     name: 'ipmitool_path',
     type: 'string',
     fallback: '/usr/bin/ipmitool',
-    text: 'Absolute path of ipmitool; when it is given, every call goes through that program',
+    text: 'Absolute path of ipmitool; if set, every call uses that program',
   },
   {
     name: 'power_wait',
     type: 'string',
     fallback: '0',
-    text: 'Seconds to wait after the power-off command before a reading counts',
+    text: 'Seconds to wait after the power-off command before a reading is accepted',
   },
   {
     name: 'power_timeout',
     type: 'string',
     fallback: '20',
-    text: 'Seconds that the power may take to go off after that; at least 20',
+    text: 'Seconds to wait for the power to go off after power_wait; at least 20',
   },
-  ...ignored('method', 'power is always turned off, proven off, and turned on'),
-  ...ignored('login_timeout', 'timeout bounds a call'),
-  ...ignored('shell_timeout', 'timeout bounds a call'),
-  ...ignored('retry_on', 'a power-on that fails is tried again'),
-  ...ignored('delay', 'fence_delay of fence_daemon decides who shoots first'),
+  ...ignored('method', 'the node is always powered off, confirmed off, and then powered on'),
+  ...ignored('login_timeout', 'the timeout attribute limits each call'),
+  ...ignored('shell_timeout', 'the timeout attribute limits each call'),
+  ...ignored('retry_on', 'a failed power-on is always retried'),
+  ...ignored('delay', 'fence_delay in fence_daemon controls the fence race'),
 ];
 
 /** `reboot` is a power cycle. Picket itself uses off, status and on. */
@@ -86,7 +86,7 @@ function ignored(name: string, why: string): readonly Parameter[] {
   return [{ name, type: 'string', text: `Ignored: ${why}` }];
 }
 
-/** XML of a parameter: a second element for an old name, with the same option to show that, as in fence-agents. */
+/** As in fence-agents, an old name gets a second element with the same option, which marks it as an alias. */
 function parameter(one: Parameter): readonly string[] {
   const { name, old, required, type, options, fallback, text } = one;
   const preset = fallback === undefined ? '' : ` default="${fallback}"`;
@@ -103,8 +103,8 @@ function parameter(one: Parameter): readonly string[] {
 }
 
 export const IPMI_METADATA = `<?xml version="1.0" ?>
-<resource-agent name="fence_ipmi" shortdesc="Switches power through a BMC with IPMI; built into Picket">
-<longdesc>Turns a host off and on through its management controller (iDRAC, iLO, IMM, BMC) with IPMI over LAN.</longdesc>
+<resource-agent name="fence_ipmi" shortdesc="Built-in Picket fence agent for IPMI">
+<longdesc>Powers a host off and on through its management controller (iDRAC, iLO, IMM or BMC), using IPMI over LAN.</longdesc>
 <parameters>
 ${PARAMETERS.flatMap(parameter).join('\n')}
 </parameters>

@@ -1,6 +1,6 @@
 /**
- * Gets a session that is known to be alive: a kept one, or a new one. A BMC says nothing in a session that it has
- * forgotten. So a kept one is asked something harmless first, and when the answer is overdue a login begins beside it.
+ * Obtains a working session, either kept or new. A BMC ignores requests in a session that it has discarded, so a kept
+ * session is tested with a harmless request first. If the response is overdue, a new login starts concurrently.
  */
 
 import type { FenceDevice } from '#src/config/model.ts';
@@ -24,10 +24,10 @@ import { readSettings } from './settings.ts';
 
 export type Obtained = Live | NotOpened | Failed;
 
-/** A login has five round trips, so one that takes a quarter of it is overdue; but not before this. */
+/** A login has five round trips, so a response is overdue after a quarter of its duration, but no sooner than this. */
 const OVERDUE_AFTER: Millis = 5;
 
-/** `within`: the wait for each answer. The session goes back to the keeper, or is closed, by whoever gets it. */
+/** `within` is the timeout of each response. The caller must close the session or return it to the keeper. */
 export async function obtain(call: Call, suite: string, within: Millis): Promise<Obtained> {
   const { keeper, ports } = call;
   if (keeper.next === undefined && keeper.opening === undefined) return openSession(call, suite, within);
@@ -38,15 +38,15 @@ export async function obtain(call: Call, suite: string, within: Millis): Promise
     settled.signal,
   );
   const kept = keptAlive(call, within, AbortSignal.any([call.stop, settled.signal]));
-  const atOnce = await Promise.race([kept, overdue.then(() => undefined)]);
-  if (atOnce !== undefined) {
+  const prompt = await Promise.race([kept, overdue.then(() => undefined)]);
+  if (prompt !== undefined) {
     settled.abort();
-    return atOnce;
+    return prompt;
   }
   const fresh = openSession(call, suite, within);
   const first = await Promise.race([
     kept.then((live) => live ?? fresh),
-    // The login may fail just because the kept sessions are the BMC's last ones.
+    // The login may fail only because the kept sessions occupy the BMC's last slots.
     fresh.then(async (opened) => (opened.kind === 'live' ? opened : ((await kept) ?? opened))),
   ]);
   settled.abort();
@@ -63,7 +63,7 @@ async function keptAlive(call: Call, within: Millis, cancel: AbortSignal): Promi
   const probe = setSessionPrivilege(LEVELS.indexOf(settings.privilege));
   if ((await live.session.ask(probe, { within, cancel })) !== undefined) return live;
   live.session.close();
-  // What has made the BMC forget one has made it forget the other.
+  // If the BMC has discarded one session, it has also discarded the other.
   if (!stop.aborted) keeper.closeAll();
   return undefined;
 }
@@ -81,7 +81,7 @@ export async function openSession(call: Call, suite: string, within: Millis): Pr
   return { kind: 'live', session: opened.session, loginMs: ports.clock.now() - began };
 }
 
-/** A session by the first suite that the BMC knows, in one try: for what no fence depends on. */
+/** Obtains a session with the first supported suite, without retries, for calls that no fence depends on. */
 export async function anySession(call: Call, get: typeof obtain = obtain): Promise<Live | Failed> {
   const { settings, learned, stop } = call;
   const listening = learned.slow ? ATTENTIVE : quick(settings);
@@ -98,7 +98,7 @@ export async function anySession(call: Call, get: typeof obtain = obtain): Promi
   return failed('refused', reason);
 }
 
-/** Words for a refusal; empty for what is told by its kind. */
+/** Describes a refusal. Returns an empty string for results that the caller describes by their kind. */
 export function whyNot({ settings }: Call, result: NotOpened): string {
   switch (result.kind) {
     case 'refused':
@@ -114,9 +114,9 @@ export function whyNot({ settings }: Call, result: NotOpened): string {
   }
 }
 
-/** End of a call that was cancelled, or whose time is over. */
-export function stopped({ cancel, settings, device }: Call, words: typeof silence): Failed {
-  return cancel?.aborted === true ? CALLED_OFF : failed('timeout', words(settings, device.timeout));
+/** Returns the result of a call that was canceled or timed out. */
+export function stopped({ cancel, settings, device }: Call, describe: typeof silence): Failed {
+  return cancel?.aborted === true ? CALLED_OFF : failed('timeout', describe(settings, device.timeout));
 }
 
 /** Returns undefined for a device that is invalid or goes through ipmitool. */
@@ -127,10 +127,10 @@ export function keepSessions(
 ): KeptSessions | undefined {
   const settings = readSettings(device.attributes);
   if (settings.kind === 'unfit' || settings.ipmitoolFor !== undefined) return undefined;
-  const letGo = keeperOf(ports.datagrams, settings).hold();
+  const releaseHold = keeperOf(ports.datagrams, settings).hold();
   const release = (): void => {
     disarm();
-    letGo();
+    releaseHold();
   };
   const disarm = ports.clock.after(duration, release);
   return {

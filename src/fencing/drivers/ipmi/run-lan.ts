@@ -1,4 +1,4 @@
-/** Gives one order, or takes one reading, in a session that Picket holds itself. */
+/** Sends one power command or takes one reading with the built-in IPMI client. */
 
 import { CALLED_OFF, failed } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -18,14 +18,14 @@ import { denial, explain, silence, stalled } from './messages.ts';
 import { obtain, stopped, whyNot } from './obtain.ts';
 import type { Hindrance, Session } from './session.ts';
 
-/** No session, for a reason that need not stop ipmitool. */
+/** The login failed for a reason that may not affect ipmitool. */
 export interface Foreign {
   readonly kind: 'foreign';
   readonly reason: string;
 }
 
-/** By how much the wait for an acknowledgement grows each time that an order is repeated. */
-const LONGER = 4;
+/** The factor by which the acknowledgment timeout grows each time a command is repeated. */
+const BACKOFF_FACTOR = 4;
 
 export async function runLan(
   call: Call,
@@ -39,9 +39,9 @@ export async function runLan(
   const { session } = got;
   const run = await (order === 'status'
     ? read(call, session, listening)
-    : give(call, session, listening, order));
+    : sendCommand(call, session, listening, order));
   const outcome = run.kind === 'ran' ? run.session : undefined;
-  // A session that has carried an order or read off is not used again: two readings of off never come from one.
+  // A session is not reused after a command or an "off" reading, so two "off" readings never come from one session.
   if (outcome?.kind === 'power' && outcome.on) call.keeper.keep(got);
   else session.close();
   await call.ports.confirmed?.();
@@ -53,7 +53,7 @@ function withoutSession(call: Call, result: NotOpened): Run | Foreign {
   const reason = whyNot(call, result);
   if (result.kind === 'unsent') return failed('silent', reason);
   if (result.kind !== 'foreign') return hindered(result.kind, reason);
-  // ipmitool believes more than this client does, so no datagram hands over a BMC that this client has spoken with.
+  // ipmitool verifies less than this client, so no datagram may divert a BMC that this client has already used.
   return call.learned.spoken === undefined ? { kind: 'foreign', reason } : hindered('no-session');
 }
 
@@ -68,10 +68,10 @@ async function read(call: Call, session: BmcSession, listening: Listening): Prom
 }
 
 /**
- * Gives the order. Without an acknowledgement either datagram may be lost, or the BMC is at work and would take as long
- * for a second order: so it is repeated only when a reading says that it has had no effect.
+ * Sends the command. A missing acknowledgment means that a datagram was lost, or that the BMC is busy and would take as
+ * long again for a duplicate. The command is therefore only repeated if a reading shows that it had no effect.
  */
-async function give(
+async function sendCommand(
   call: Call,
   session: BmcSession,
   listening: Listening,
@@ -83,7 +83,7 @@ async function give(
   };
   const send = session.order(chassisControl(order));
   call.keeper.ordered();
-  for (let within: Millis = listening.seconds * 1_000; ; within *= LONGER) {
+  for (let within: Millis = listening.seconds * 1_000; ; within *= BACKOFF_FACTOR) {
     await call.ports.confirmed?.();
     const response = await send({ within, cancel: call.stop });
     if (response?.code === 0) return ran({ kind: 'taken', on: order === 'off' ? await power() : undefined });
@@ -95,9 +95,9 @@ async function give(
 }
 
 function denied({ settings }: Call, command: string, { code }: Response): Run {
-  const words =
+  const message =
     code === INSUFFICIENT_PRIVILEGE ? explain('privilege', settings) : denial(settings, command, code);
-  return hindered('denied', words);
+  return hindered('denied', message);
 }
 
 function hindered(by: Hindrance, refusal = ''): Run {

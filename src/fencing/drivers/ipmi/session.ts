@@ -1,36 +1,36 @@
 /**
- * Reads the output of one run of ipmitool: what was done, what was read, and what stood in the way. Services start
- * elsewhere on an "off", so it only counts as ipmitool's own sentence, alone, and with exit code 0.
+ * Parses the output of one ipmitool run. An "off" lets services start elsewhere, so it is only accepted as ipmitool's
+ * exact message, without other output and with exit code 0.
  */
 import { type IpmiOrder, OFF, STATUS } from './ipmitool-call.ts';
 
-/** Exit code and output of a program. */
+/** The exit code and output of a program. */
 export interface Said {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Why a call got nowhere. The first five say that no session was opened, so no order was given. */
+/** Why a call failed. In the first five cases no session was opened, so no command was sent. */
 export type Hindrance =
-  /** The BMC gave no answer. */
+  /** The BMC did not respond. */
   | 'silent'
-  /** The BMC does not speak this cipher suite. */
+  /** The BMC does not support this cipher suite. */
   | 'suite'
-  /** The BMC answers, but not to the opening of a session: some do so when they do not know the suite or the user. */
+  /** The BMC responds but ignores the login, as some do for an unknown suite or user. */
   | 'no-session'
-  /** The BMC said nothing of IPMI 2.0, or it came back just before it was asked again without it. */
+  /** The BMC did not advertise IPMI 2.0, or it came back just before the retry without IPMI 2.0. */
   | 'only-old'
-  /** Any other refusal of a session, or a mistake before one. */
+  /** Any other refusal of the session, or an error before the login. */
   | 'refused'
-  /** A session was opened, then an answer did not come in time. An order may have been carried out. */
+  /** A session was opened, and then a response timed out. A command may have been executed. */
   | 'stalled'
-  /** A session was opened, the command was refused. */
+  /** A session was opened, but the command was refused. */
   | 'denied';
 
 export type Session =
   | { readonly kind: 'power'; readonly on: boolean }
-  /** The BMC took the order; `on` is what it read right after, in the same session, if it did. */
+  /** The BMC accepted the command. `on` is the reading that followed in the same session, if there was one. */
   | { readonly kind: 'taken'; readonly on: boolean | undefined }
   | { readonly kind: 'hindered'; readonly by: Hindrance };
 
@@ -42,18 +42,18 @@ const TAKEN: Readonly<Record<Exclude<IpmiOrder, 'status'>, string>> = {
   cycle: 'Chassis Power Control: Cycle',
 };
 
-export function readSession(said: Said, order: IpmiOrder): Session {
-  const parts = inParts(said.stdout);
+export function readSession(output: Said, order: IpmiOrder): Session {
+  const parts = inParts(output.stdout);
   if (order === 'status') {
-    const on = said.code === 0 ? power(parts.get('') ?? []) : undefined;
-    return on === undefined ? { kind: 'hindered', by: hindrance(said) } : { kind: 'power', on };
+    const on = output.code === 0 ? power(parts.get('') ?? []) : undefined;
+    return on === undefined ? { kind: 'hindered', by: hindrance(output) } : { kind: 'power', on };
   }
   const answer = parts.get(OFF) ?? parts.get('') ?? [];
-  if (answer.length !== 1 || answer[0] !== TAKEN[order]) return { kind: 'hindered', by: hindrance(said) };
-  return { kind: 'taken', on: said.code === 0 ? power(parts.get(STATUS) ?? []) : undefined };
+  if (answer.length !== 1 || answer[0] !== TAKEN[order]) return { kind: 'hindered', by: hindrance(output) };
+  return { kind: 'taken', on: output.code === 0 ? power(parts.get(STATUS) ?? []) : undefined };
 }
 
-/** Lines of each command of ipmitool's shell, which repeats what it was told; outside of it all lines are under ''. */
+/** Groups the output by the commands that ipmitool's shell echoes. Without the shell, all lines are under ''. */
 function inParts(stdout: string): ReadonlyMap<string, readonly string[]> {
   const parts = new Map<string, string[]>();
   let part = '';
@@ -65,12 +65,12 @@ function inParts(stdout: string): ReadonlyMap<string, readonly string[]> {
 }
 
 function power(lines: readonly string[]): boolean | undefined {
-  const said = lines.length === 1 ? POWER.exec(lines[0] ?? '')?.[1] : undefined;
-  return said === undefined ? undefined : said === 'on';
+  const output = lines.length === 1 ? POWER.exec(lines[0] ?? '')?.[1] : undefined;
+  return output === undefined ? undefined : output === 'on';
 }
 
 /** Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in test/fencing/agents/ipmi. */
-const SIGNS: readonly (readonly [RegExp, Hindrance])[] = [
+const PATTERNS: readonly (readonly [RegExp, Hindrance])[] = [
   [/^Set Chassis Power Control to .* failed: |^Get Chassis Power Status failed: /m, 'denied'],
   [/^Unable to set Chassis Power Control|^Unable to get Chassis Power Status/m, 'stalled'],
   [
@@ -83,10 +83,10 @@ const SIGNS: readonly (readonly [RegExp, Hindrance])[] = [
 ];
 
 function hindrance({ stderr }: Said): Hindrance {
-  return SIGNS.find(([pattern]) => pattern.test(stderr))?.[1] ?? 'refused';
+  return PATTERNS.find(([pattern]) => pattern.test(stderr))?.[1] ?? 'refused';
 }
 
-/** Whether ipmitool, killed at its deadline, had already opened a session: only then does it ask for capabilities. */
+/** Whether ipmitool had opened a session before it was killed. It only queries these capabilities in a session. */
 export function openedBefore(stderr: string): boolean {
   return /Get VSO Capabilities|HPM\.x Capabilities|Discovered IPMB|Chassis Power/.test(stderr);
 }

@@ -1,6 +1,6 @@
 /**
- * Runs one fence agent once and reads its answer, by the protocol of the fence-agents project: parameters on standard
- * input, the answer in the exit code. Passwords go over standard input only: never in argv, environment or log.
+ * Runs an external fence agent with the fence-agents protocol: parameters on standard input, and the result in the exit
+ * code. Passwords are only passed on standard input, and never appear in arguments, the environment or the log.
  */
 
 import type { FenceDevice } from '#src/config/model.ts';
@@ -28,7 +28,7 @@ async function runProgram(
   cancel?: AbortSignal,
 ): Promise<Answer> {
   if (device.agent.includes('/') && !device.agent.startsWith('/')) {
-    return failed('missing', `agent ${device.agent}: give a program name or an absolute path`);
+    return failed('missing', `agent ${device.agent} must be a program name or an absolute path`);
   }
   const input = agentInput(device, action, nodeName);
   if (input.kind === 'unfit') return failed('refused', input.reason);
@@ -37,19 +37,19 @@ async function runProgram(
   return readOutcome(await runTool(ports, command, cancel), device, action);
 }
 
-/** The meaning of an agent's end. Pure. */
+/** Interprets the outcome of an agent process. */
 export function readOutcome(outcome: CommandOutcome, device: FenceDevice, action: AgentAction): Answer {
   switch (outcome.kind) {
     case 'not-started':
       return failed(
         'missing',
-        `${device.agent} can't be run: ${outcome.reason} (looked in ${AGENT_PATH}; is fence-agents installed?)`,
+        `cannot run ${device.agent}: ${outcome.reason} (searched ${AGENT_PATH}; is fence-agents installed?)`,
       );
     case 'timed-out': {
-      const words = lastOutput(outcome, device.attributes);
+      const output = lastOutput(outcome, device.attributes);
       return failed(
         'timeout',
-        `no answer from ${device.agent} within ${seconds(device.timeout)}${words === '' ? '' : `: ${words}`}`,
+        `${device.agent} timed out after ${seconds(device.timeout)}${output === '' ? '' : `: ${output}`}`,
       );
     }
     case 'cancelled':
@@ -57,11 +57,10 @@ export function readOutcome(outcome: CommandOutcome, device: FenceDevice, action
     case 'signalled':
       return failed('signal', `${device.agent} was killed by ${outcome.signal}`);
     case 'exited': {
-      const reason = `${lastOutput(outcome, device.attributes) || 'it gave no reason'} [exit code ${outcome.code}]`;
+      const reason = `${lastOutput(outcome, device.attributes) || 'no error message'} [exit code ${outcome.code}]`;
       if (action === 'status') return readPower(outcome, reason);
       if (outcome.code === 0) return { kind: 'ok', text: outcome.stdout };
-      // Agents whose monitor is their status say 2 for a node that is off: the device answers, and that was the
-      // question.
+      // Agents that implement monitor as status exit with 2 if the node is off, which still shows that the device works.
       if (action === 'monitor' && outcome.code === 2) return { kind: 'ok', text: outcome.stdout };
       return refused(outcome, reason);
     }
@@ -77,48 +76,50 @@ function refused({ stdout, stderr }: Extract<CommandOutcome, { kind: 'exited' }>
 }
 
 /**
- * Exit codes of status: 0 on, 2 off, 1 error. Off is the answer on which services start elsewhere, so it must not
- * come about by accident: shells and option parsers also exit 2 when they choke, then with a complaint on stderr.
+ * Status exits with 0 for on, 2 for off and 1 for an error. An "off" lets services start elsewhere, so it must never be
+ * accidental. Shells and option parsers also exit with 2 on errors, but they print a message on stderr.
  */
 function readPower(outcome: Extract<CommandOutcome, { kind: 'exited' }>, reason: string): Answer {
-  const said = saidPower(outcome.stdout);
+  const printed = printedPower(outcome.stdout);
   const garbage = (why: string): Answer => failed('garbage', `${why}: ${reason}`);
   switch (outcome.code) {
     case 0:
-      return said === 'off' ? garbage('status exits 0 (on) but prints off') : { kind: 'power', on: true };
+      return printed === 'off'
+        ? garbage('status exited with 0 (on) but printed off')
+        : { kind: 'power', on: true };
     case 1:
       return refused(outcome, reason);
     case 2:
-      if (said === 'on') return garbage('status exits 2 (off) but prints on');
-      if (said === undefined && meaningfulLines(outcome.stderr).length > 0) {
-        return garbage('status exits 2 (off) but prints an error and no status');
+      if (printed === 'on') return garbage('status exited with 2 (off) but printed on');
+      if (printed === undefined && meaningfulLines(outcome.stderr).length > 0) {
+        return garbage('status exited with 2 (off) but printed an error instead of a status');
       }
       return { kind: 'power', on: false };
     default:
-      return garbage('status must exit 0 (on), 2 (off) or 1 (error)');
+      return garbage('status must exit with 0 (on), 2 (off) or 1 (error)');
   }
 }
 
-/** Power as standard output has it (`Status: OFF`, `Chassis power = On`); undefined if it does not say. */
-function saidPower(stdout: string): 'on' | 'off' | undefined {
-  const said = [...stdout.matchAll(/(?:status|power)[^\n]*?\b(on|off)\b/gi)].at(-1)?.[1]?.toLowerCase();
-  return said === 'on' || said === 'off' ? said : undefined;
+/** Extracts the power state from standard output, such as `Status: OFF` or `Chassis power = On`. */
+function printedPower(stdout: string): 'on' | 'off' | undefined {
+  const printed = [...stdout.matchAll(/(?:status|power)[^\n]*?\b(on|off)\b/gi)].at(-1)?.[1]?.toLowerCase();
+  return printed === 'on' || printed === 'off' ? printed : undefined;
 }
 
 export type AgentInput =
   | { readonly kind: 'input'; readonly text: string }
-  /** An attribute does not fit into one line, or would say something else. */
+  /** An attribute does not fit on one line, or would change the meaning of the input. */
   | { readonly kind: 'unfit'; readonly reason: string };
 
-/** Other spellings of `action`; the agents' library takes the last one it reads. */
+/** The aliases of `action`. The agents' library uses the last one that it reads. */
 const ACTION_NAMES: ReadonlySet<string> = new Set(['action', 'option', 'operation']);
 
 const KEY = /^[A-Za-z_][A-Za-z0-9_.:-]*$/;
 
 /**
- * Follows the fence agent API of the fence-agents project: attributes first (dropped ones under their present name),
- * then `nodename` unless the device sets it, the action last, so that no attribute can replace it. A line break in a
- * value would smuggle in a further line and is refused.
+ * Builds the input of the fence agent API: the attributes under their current names, then `nodename` unless the device
+ * sets it. The action comes last so that no attribute can override it. A line break in a value is rejected because it
+ * would inject another line.
  */
 export function agentInput(device: FenceDevice, action: AgentAction, nodeName: string): AgentInput {
   const attributes = withPresentNames(device.agent, device.attributes);
@@ -130,7 +131,7 @@ export function agentInput(device: FenceDevice, action: AgentAction, nodeName: s
     if (!KEY.test(key))
       return {
         kind: 'unfit',
-        reason: `attribute name ${JSON.stringify(key)} can't be given to a fence agent`,
+        reason: `attribute name ${JSON.stringify(key)} cannot be passed to a fence agent`,
       };
     if (/[\n\r\0]/.test(value))
       return { kind: 'unfit', reason: `attribute ${key} contains a line break or a NUL; remove it` };

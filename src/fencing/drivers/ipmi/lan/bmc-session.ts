@@ -1,6 +1,6 @@
 /**
- * An open session with a BMC, one request at a time. A response counts only if it is authenticated for this session, is
- * newer than all that counted before, and names the command and the number of the request.
+ * An open session with a BMC, with one request at a time. A response is accepted only if it is authenticated for this
+ * session, is newer than all earlier responses, and matches the command and number of the request.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { closeSession } from './commands.ts';
@@ -9,26 +9,26 @@ import { decodeResponse, encodeRequest, REQUEST_NUMBERS, type Request, type Resp
 import type { Framing } from './rmcp.ts';
 
 export interface BmcSession {
-  /** Repeats the request until it is answered: only for what may be done twice. */
+  /** Repeats the request until the BMC responds, so it must be idempotent. */
   ask(request: Request, wait: Wait): Promise<Response | undefined>;
-  /** For an order. Each call of the result sends it once, always under one number, so a late response still counts. */
+  /** For power commands. Each call of the result sends once, under the same number, so a late response is accepted. */
   order(request: Request): (wait: Wait) => Promise<Response | undefined>;
-  /** Tells the BMC before this returns, and again in the background if it does not answer. */
+  /** Sends Close Session before returning, and repeats it in the background if the BMC does not respond. */
   close(): void;
 }
 
 export interface SessionStart {
   readonly framing: Framing;
-  /** The BMC's id of the session. */
+  /** The BMC's session id. */
   readonly id: number;
-  /** Sequence number of the first datagram to the BMC. */
+  /** The sequence number of the first datagram to the BMC. */
   readonly firstSent: number;
-  /** The lowest sequence number that a response may have, where the login has settled one. */
+  /** The lowest valid sequence number of a response, if the login established one. */
   readonly firstHeard?: number;
 }
 
 const CLOSE_WITHIN: Millis = 1_000;
-/** How far a sequence number may be ahead of the one that is expected. */
+/** How far a sequence number may be ahead of the expected one. */
 const WINDOW = 2 ** 16;
 
 export function startSession(link: Link, { framing, id, firstSent, firstHeard }: SessionStart): BmcSession {
@@ -44,15 +44,15 @@ export function startSession(link: Link, { framing, id, firstSent, firstHeard }:
     return {
       send(): void {
         link.send(framing.wrap({ sequence: nextSent, message }));
-        // 0 is for datagrams outside of a session.
+        // 0 is reserved for datagrams outside a session.
         nextSent = (nextSent + 1) >>> 0 || 1;
       },
       read(packet: Buffer): Response | undefined {
-        const heard = framing.unwrap(packet);
-        if (heard === undefined) return undefined;
-        if (expected !== undefined && (heard.sequence - expected) >>> 0 >= WINDOW) return undefined;
-        const response = decodeResponse(heard.message, request, number);
-        if (response !== undefined) expected = heard.sequence + 1;
+        const received = framing.unwrap(packet);
+        if (received === undefined) return undefined;
+        if (expected !== undefined && (received.sequence - expected) >>> 0 >= WINDOW) return undefined;
+        const response = decodeResponse(received.message, request, number);
+        if (response !== undefined) expected = received.sequence + 1;
         return response;
       },
     };

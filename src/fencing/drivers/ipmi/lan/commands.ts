@@ -1,4 +1,4 @@
-/** The IPMI commands that Picket gives, and what their responses mean (IPMI 2.0, chapters 22, 27 and 28). Pure. */
+/** The IPMI commands that Picket sends, and parsers for their responses (IPMI 2.0, chapters 22, 27 and 28). */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Request, type Response, uint32 } from './message.ts';
@@ -7,7 +7,7 @@ const CHASSIS = 0x00;
 export const APP = 0x06;
 
 export const LEVELS: readonly string[] = ['', 'CALLBACK', 'USER', 'OPERATOR', 'ADMINISTRATOR', 'OEM'];
-/** Level at which a session begins. */
+/** The initial privilege level of a session. */
 export const USER_LEVEL = 2;
 export const THIS_CHANNEL = 0x0e;
 export const INSUFFICIENT_PRIVILEGE = 0xd4;
@@ -29,16 +29,16 @@ export function closeSession(id: number): Request {
   return { netFn: APP, command: 0x3c, data: [...uint32(id)] };
 }
 
-/** Whether the power is on; undefined for an error, and for a response that lacks any of its three bytes. */
+/** Returns whether the power is on, or undefined for an error or a response shorter than three bytes. */
 export function readPowerState({ code, data }: Response): boolean | undefined {
   return code === 0 && data.length >= 3 ? (data.readUInt8(0) & 1) === 1 : undefined;
 }
 
 export interface WatchdogTimer extends BmcTimer {
   readonly running: boolean;
-  /** Who set it: 1 and 2 the firmware, 3 the boot loader, 4 the operating system, 5 the vendor. */
+  /** The timer's user: 1 and 2 are the firmware, 3 the boot loader, 4 the operating system and 5 the vendor. */
   readonly use: number;
-  /** What follows when it runs out: 0 nothing, 1 reset, 2 power off, 3 power cycle. */
+  /** The action on expiry: 0 is none, 1 reset, 2 power off and 3 power cycle. */
   readonly action: number;
 }
 

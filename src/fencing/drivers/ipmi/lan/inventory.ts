@@ -9,23 +9,23 @@ export type Ask = (request: Request) => Promise<Response | undefined>;
 
 const STORAGE = 0x0a;
 const READ_FRU_DATA = 0x11;
-/** Offsets and lengths count in units of so many bytes; the header is one unit. */
+/** Offsets and lengths are in multiples of this many bytes. The header is one unit long. */
 const UNIT = 8;
-/** Bytes that every BMC gives in one response. */
+/** The number of bytes that every BMC can return in one response. */
 const PIECE = 16;
-/** Five fields of 63 bytes at most lie before the end of a serial number. */
+/** A serial number ends within the first five fields, each of at most 63 bytes. */
 const LONGEST_AREA = 336;
 const END_OF_FIELDS = 0xc1;
 const [SIX_BIT, TEXT] = [2, 3];
 
-/** Chassis, product and board: where the header names the area, where its fields begin, which is the serial number. */
+/** For the chassis, product and board areas: the header index, the offset of the fields and the serial's index. */
 const AREAS = [
   { named: 2, fields: 3, serial: 1 },
   { named: 4, fields: 3, serial: 4 },
   { named: 3, fields: 6, serial: 2 },
 ] as const;
 
-/** Those that can be read; none where the BMC has no inventory. */
+/** Returns the readable serial numbers, or none if the BMC has no inventory. */
 async function readSerials(ask: Ask): Promise<readonly (string | undefined)[]> {
   const header = await read(ask, 0, UNIT);
   if (header[0] !== 1) return [];
@@ -40,7 +40,7 @@ async function readSerials(ask: Ask): Promise<readonly (string | undefined)[]> {
   return serials;
 }
 
-/** As much as the BMC gives before its first error. */
+/** Returns the bytes that the BMC delivers before its first error. */
 async function read(ask: Ask, start: number, length: number): Promise<Buffer> {
   let bytes = Buffer.alloc(0);
   while (bytes.length < length) {
@@ -53,7 +53,7 @@ async function read(ask: Ask, start: number, length: number): Promise<Buffer> {
   return bytes;
 }
 
-/** Text of a field; each has a byte for its type and length before it. Undefined for one that is no text. */
+/** Returns the text of a field, or undefined if it is not text. A type and length byte precedes each field. */
 export function fieldOf(fields: Buffer, index: number): string | undefined {
   const [head = END_OF_FIELDS] = fields;
   const end = 1 + (head & 0x3f);
@@ -61,11 +61,11 @@ export function fieldOf(fields: Buffer, index: number): string | undefined {
   if (index > 0) return fieldOf(fields.subarray(end), index - 1);
   const bytes = fields.subarray(1, end);
   if (head >> 6 === SIX_BIT) return unpacked(bytes);
-  // What a device says is shown on terminals.
+  // Only printable characters are kept, because the value is shown on terminals.
   return head >> 6 === TEXT ? /^[ -~]*/.exec(bytes.toString('latin1'))?.[0] : undefined;
 }
 
-/** Characters of six bits each, from the blank on, the lowest bits first. */
+/** Decodes 6-bit packed ASCII, which starts at the space character and stores the lowest bits first. */
 function unpacked(bytes: Buffer): string {
   const codes = Array.from({ length: Math.floor((bytes.length * 8) / 6) }, (_, index) => {
     const [low = 0, high = 0] = bytes.subarray((index * 6) >> 3);
@@ -77,7 +77,7 @@ function unpacked(bytes: Buffer): string {
 export interface About {
   readonly guid: string | undefined;
   readonly serials: readonly (string | undefined)[];
-  /** Privilege of the session, and the highest that its user may have. */
+  /** The privilege of the session, and the highest privilege that its user may have. */
   readonly granted: string | undefined;
   readonly limit: string | undefined;
 }

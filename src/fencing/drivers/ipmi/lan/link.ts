@@ -1,7 +1,7 @@
-/** A UDP socket to one BMC: asks until an answer comes, as datagrams get lost. */
+/** A UDP socket to one BMC. Requests are repeated until a response arrives, because datagrams can be lost. */
 import type { Address, Cancel, Clock, Datagrams, Millis } from '#src/host/ports.ts';
 
-/** How long an answer is waited for. */
+/** The timeout for a response. */
 export interface Wait {
   readonly within: Millis;
   /** Nothing is sent once this is aborted. */
@@ -11,18 +11,18 @@ export interface Wait {
 export interface Link {
   send(packet: Uint8Array): void;
   /**
-   * Calls `send` at once and again after growing pauses, until `read` makes something of a datagram of the BMC. Undefined
-   * when the wait is over. Never rejects.
+   * Calls `send` immediately and then at increasing intervals, until `read` accepts a datagram from the BMC. Returns
+   * undefined on a timeout or cancellation. Never rejects.
    */
   ask<T>(send: () => void, read: (packet: Buffer) => T | undefined, wait: Wait): Promise<T | undefined>;
-  /** As `ask`, without sending. */
+  /** Like `ask`, but sends nothing. */
   listen<T>(read: (packet: Buffer) => T | undefined, wait: Wait): Promise<T | undefined>;
   /**
-   * Whether the BMC has sent what nobody could read. Late answers to a question that was repeated look the same, so
-   * after such a question this is not told.
+   * Whether the BMC has sent a datagram that no listener accepted. This is not detected after a repeated request,
+   * because its late responses are indistinguishable from such datagrams.
    */
   readonly puzzled: boolean;
-  /** Whether this host has no route to the BMC; every wait ends at once then. */
+  /** Whether this host has no route to the BMC, in which case every wait ends immediately. */
   readonly unroutable: boolean;
   close(): void;
 }
@@ -31,11 +31,11 @@ const FIRST_REPEAT: Millis = 250;
 const LONGEST_PAUSE: Millis = 2_000;
 
 interface Listener {
-  readonly hear: (packet: Buffer) => boolean;
+  readonly receive: (packet: Buffer) => boolean;
   readonly end: () => void;
 }
 
-/** `bmc.host` is an IP address as the kernel writes it. Rejects with HostError when there is no socket to be had. */
+/** `bmc.host` is an IP address in canonical form. Rejects with HostError if no socket can be opened. */
 export async function openLink(
   { datagrams, clock }: { readonly datagrams: Datagrams; readonly clock: Clock },
   bmc: Address,
@@ -49,11 +49,11 @@ export async function openLink(
     { host: bmc.host.includes(':') ? '::' : '0.0.0.0', port: 0 },
     (packet, from) => {
       if (from.host !== bmc.host || from.port !== bmc.port) return;
-      const isRead = [...listeners].some(({ hear }) => hear(Buffer.from(packet)));
+      const isRead = [...listeners].some(({ receive }) => receive(Buffer.from(packet)));
       if (!isRead && !seen.echoes) seen.puzzled = true;
     },
     (error) => {
-      // Any other error is a datagram that got lost.
+      // Any other error is treated as a lost datagram.
       if (error.code !== 'ENETUNREACH') return;
       seen.unroutable = true;
       endAll();
@@ -76,14 +76,14 @@ export async function openLink(
       resolve(answer);
     };
     const listener: Listener = {
-      hear(packet) {
+      receive(packet) {
         const answer = read(packet);
         if (answer !== undefined) settle(answer);
         return answer !== undefined;
       },
       end: () => settle(undefined),
     };
-    // Pauses are added up instead of reading the clock: the time that this process stood still is no silence of the BMC.
+    // Adding up the intervals instead of reading the clock keeps a stall of this process from timing out the BMC.
     const round = (left: Millis): void => {
       if (left <= 0 || cancel?.aborted === true) {
         settle(undefined);

@@ -1,4 +1,4 @@
-/** What a login to a BMC needs, and how it ends. */
+/** The parameters and outcomes of a BMC login. */
 import type { Random } from '#src/host/ports.ts';
 import type { Refusal } from '../messages.ts';
 import type { IpmiSettings } from '../settings.ts';
@@ -11,7 +11,7 @@ export interface Login {
   readonly user: Buffer;
   readonly password: Buffer;
   readonly level: number;
-  /** For each answer. */
+  /** Applies to each response. */
   readonly wait: Wait;
 }
 
@@ -19,9 +19,9 @@ export type NotOpened =
   /** See Hindrance. */
   | { readonly kind: 'silent' | 'suite' | 'no-session' | 'only-old' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
-  /** This client can't go on, and ipmitool might. `what` ends a sentence that begins with the BMC. */
+  /** This client cannot continue, but ipmitool might. `what` completes a sentence whose subject is the BMC. */
   | { readonly kind: 'foreign'; readonly what: string }
-  /** This host can't send to the BMC. */
+  /** This host cannot send to the BMC. */
   | { readonly kind: 'unsent'; readonly why: string };
 
 export interface Opened {
@@ -38,12 +38,12 @@ export function foreign(what: string): NotOpened {
   return { kind: 'foreign', what };
 }
 
-/** Result of a step without an answer that counts; `otherwise` is what true silence means there. */
+/** The result of a step without a valid response. `otherwise` applies if the BMC sent nothing at all. */
 export function unanswered(link: Link, otherwise: NotOpened = { kind: 'no-session' }): NotOpened {
-  return link.puzzled ? foreign("answers the login with what can't be verified") : otherwise;
+  return link.puzzled ? foreign('sent a login response that cannot be verified') : otherwise;
 }
 
-/** A session id or first sequence number: never 0, and far from running over. */
+/** Returns a session id or initial sequence number that is never 0 and is far from overflowing. */
 export function randomNumber(random: Random): number {
   return 1 + (Buffer.from(random.bytes(4)).readUInt32LE(0) >>> 1);
 }

@@ -1,4 +1,4 @@
-/** Opens a session of IPMI 1.5: Get Session Challenge and Activate Session (IPMI 2.0, 22.16, 22.17). */
+/** Opens an IPMI 1.5 session with Get Session Challenge and Activate Session (IPMI 2.0, 22.16 and 22.17). */
 import type { Refusal } from '../messages.ts';
 import { startSession } from './bmc-session.ts';
 import { APP } from './commands.ts';
@@ -37,14 +37,14 @@ const NOT_ACTIVATED: Readonly<Record<number, Refusal>> = {
 export async function loginV15(login: Login, authType: number): Promise<Opened | NotOpened> {
   const { link, random, user, password, level, wait } = login;
   if (password.length > PASSWORD_BYTES)
-    return foreign(`takes no password of more than ${PASSWORD_BYTES} bytes with IPMI 1.5`);
-  /** `framings`: those in which the response may come. */
+    return foreign(`does not accept passwords longer than ${PASSWORD_BYTES} bytes with IPMI 1.5`);
+  /** `framings` returns the framings in which the response may arrive. */
   const ask = (request: Request, own: Framing, framings: (packet: Buffer) => readonly Framing[]) =>
     link.ask(
       () => link.send(own.wrap({ sequence: 0, message: encodeRequest(request, 0) })),
       (packet): Response | undefined => {
-        const heard = framings(packet).flatMap((framing) => framing.unwrap(packet) ?? [])[0];
-        return heard && decodeResponse(heard.message, request, 0);
+        const received = framings(packet).flatMap((framing) => framing.unwrap(packet) ?? [])[0];
+        return received && decodeResponse(received.message, request, 0);
       },
       wait,
     );
@@ -55,15 +55,15 @@ export async function loginV15(login: Login, authType: number): Promise<Opened |
   if (challenge.code !== 0 || challenge.data.length < 4 + CHALLENGE_BYTES)
     return notOpened(NO_CHALLENGE, challenge);
 
-  // The BMC counts its datagrams from this number on, which is what tells them from those of a recorded session.
+  // The BMC numbers its datagrams from this value, which distinguishes them from a replayed session.
   const firstHeard = randomNumber(random);
   const data = [authType, level, ...challenge.data.subarray(4, 4 + CHALLENGE_BYTES), ...uint32(firstHeard)];
   const temporary = framingV15(authType, challenge.data.readUInt32LE(0), password);
-  // Some BMCs answer under the temporary id, some under the final one.
+  // Some BMCs respond with the temporary id, and others with the final one.
   const activated = await ask({ netFn: APP, command: 0x3a, data }, temporary, (packet) =>
     packet.length < 13 ? [] : [framingV15(authType, packet.readUInt32LE(9), password)],
   );
-  // A BMC drops what is signed with another password.
+  // A BMC silently drops messages that are signed with the wrong password.
   if (activated === undefined) return unanswered(link, refused('password'));
   if (activated.code !== 0 || activated.data.length < 9) return notOpened(NOT_ACTIVATED, activated);
 
@@ -81,6 +81,6 @@ export async function loginV15(login: Login, authType: number): Promise<Opened |
 function notOpened(refusals: Readonly<Record<number, Refusal>>, { code }: Response): NotOpened {
   const refusal = refusals[code];
   return refusal === undefined
-    ? foreign(`refuses the login with completion code ${hex(code)}`)
+    ? foreign(`refused the login with completion code ${hex(code)}`)
     : refused(refusal);
 }

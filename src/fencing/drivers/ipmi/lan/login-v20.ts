@@ -1,4 +1,4 @@
-/** Opens a session of IPMI 2.0 with one cipher suite. */
+/** Opens an IPMI 2.0 session with one cipher suite. */
 import type { Refusal } from '../messages.ts';
 import { startSession } from './bmc-session.ts';
 import {
@@ -50,7 +50,7 @@ export async function loginV20(
 ): Promise<Opened | NotOpened> {
   const { link, random, user, password, level, wait } = login;
   if (password.length > LONGEST_PASSWORD)
-    return foreign(`takes no password of more than ${LONGEST_PASSWORD} bytes`);
+    return foreign(`does not accept passwords longer than ${LONGEST_PASSWORD} bytes`);
   const consoleId = randomNumber(random);
   const offer: Offer = { suite, user, password, kg, level, consoleId, nonce: random.bytes(NONCE_BYTES) };
   const ask = (packet: Buffer, type: number): Promise<HandshakeReply | undefined> =>
@@ -75,17 +75,17 @@ export async function loginV20(
   const rakp4 = await ask(proven.rakp3, RAKP_4);
   const session = startSession(link, { framing: framingV20(proven.keys, random), id: bmcId, firstSent: 1 });
   if (rakp4?.status === 0 && proven.confirms(rakp4)) return { kind: 'opened', session, protocol: 'lanplus' };
-  // The BMC may have opened the session all the same, or still wait for RAKP 3.
+  // The BMC may have opened the session anyway, or may still be waiting for RAKP 3.
   session.close();
   if (rakp4 === undefined) link.send(abandonment(bmcId));
   if (rakp4?.status === 0) return refused('key');
-  // The password is proven by now: a BMC that denies it has mixed up repeated messages.
+  // The password has already been verified, so a BMC that rejects it has confused repeated messages.
   return rakp4 !== undefined && REFUSALS[rakp4.status] === 'password'
     ? { kind: 'no-session' }
     : notOpened(login, rakp4);
 }
 
-/** Sends RAKP 1. A BMC draws a new nonce for each that it gets, so after a repeat its answer to the last one is awaited. */
+/** Sends RAKP 1. The BMC generates a new nonce for each copy, so after a retry only the last response is valid. */
 async function challenge(
   { link, wait }: Login,
   offer: Offer,
@@ -108,6 +108,6 @@ function notOpened({ link }: Login, reply: HandshakeReply | undefined): NotOpene
   if (SESSION_GONE.includes(reply.status)) return { kind: 'no-session' };
   const refusal = REFUSALS[reply.status];
   return refusal === undefined
-    ? foreign(`refuses the login with status ${hex(reply.status)}`)
+    ? foreign(`refused the login with status ${hex(reply.status)}`)
     : refused(refusal);
 }

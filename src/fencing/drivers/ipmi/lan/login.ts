@@ -1,4 +1,4 @@
-/** Logs in to a BMC: from a new socket to a session with the privilege that cluster.xml asks for. */
+/** Logs in to a BMC, from opening a socket to raising the session to the configured privilege. */
 
 import { type Host, HostError } from '#src/host/ports.ts';
 import type { IpmiSettings } from '../settings.ts';
@@ -17,14 +17,14 @@ export interface Credentials {
   readonly settings: IpmiSettings;
   readonly password: string;
   readonly suite: string;
-  /** Protocol of earlier sessions with this BMC. */
+  /** The protocol of earlier sessions with this BMC. */
   readonly spoken: IpmiSettings['protocol'] | undefined;
 }
 
-/** Kinds of authentication of IPMI 1.5, the strongest first. */
+/** The IPMI 1.5 authentication types, strongest first. */
 const BY_STRENGTH = ['MD5', 'MD2', 'PASSWORD', 'NONE'] as const;
 
-/** Never rejects. Unless it gives a session, nothing is left open. */
+/** Never rejects. A failed login leaves nothing open. */
 export async function logIn(
   ports: LanPorts,
   credentials: Credentials,
@@ -32,7 +32,7 @@ export async function logIn(
 ): Promise<Opened | NotOpened> {
   const { settings, password } = credentials;
   const user = Buffer.from(settings.user);
-  if (user.length > USER_BYTES) return foreign(`takes no user name of more than ${USER_BYTES} bytes`);
+  if (user.length > USER_BYTES) return foreign(`does not accept user names longer than ${USER_BYTES} bytes`);
   let link: Link;
   try {
     link = await openLink(ports, { host: settings.address ?? settings.host, port: settings.port });
@@ -45,41 +45,41 @@ export async function logIn(
   const opened = await authenticate(login, credentials);
   if (opened.kind === 'opened') return raise(login, opened);
   link.close();
-  return link.unroutable ? { kind: 'unsent', why: 'this host has no route to it' } : opened;
+  return link.unroutable ? { kind: 'unsent', why: 'no route to host' } : opened;
 }
 
 async function authenticate(login: Login, credentials: Credentials): Promise<Opened | NotOpened> {
   const { settings, suite, spoken } = credentials;
   const wantsV20 = settings.protocol === 'lanplus';
-  const able = await askCapabilities(login, wantsV20);
-  if (able.kind !== 'capabilities') return able;
-  if (!wantsV20) return loginOld(login, able, settings.auth);
+  const capabilities = await askCapabilities(login, wantsV20);
+  if (capabilities.kind !== 'capabilities') return capabilities;
+  if (!wantsV20) return loginOld(login, capabilities, settings.auth);
   const cipherSuite = CIPHER_SUITES.get(suite);
   if (cipherSuite === undefined) return { kind: 'suite' };
-  // Anybody can send capabilities, so they take nothing away from what the BMC has proven to speak.
-  if (able.v20 || spoken === 'lanplus')
+  // Capabilities are unauthenticated, so they cannot downgrade a BMC that has already used IPMI 2.0.
+  if (capabilities.v20 || spoken === 'lanplus')
     return loginV20(
       login,
       cipherSuite,
       settings.kg === undefined ? undefined : Buffer.from(settings.kg, 'latin1'),
     );
   // Only MD5 keeps the password secret and authenticates the responses.
-  const fallsBack = settings.mayFallBack && able.signsAll && offers(able, 'MD5');
+  const fallsBack = settings.mayFallBack && capabilities.signsAll && offers(capabilities, 'MD5');
   return fallsBack ? loginV15(login, AUTH_TYPES.MD5) : { kind: 'only-old' };
 }
 
 async function loginOld(
   login: Login,
-  able: Capabilities,
+  capabilities: Capabilities,
   auth: string | undefined,
 ): Promise<Opened | NotOpened> {
-  const type = BY_STRENGTH.find((one) => offers(able, one) && (auth ?? one) === one);
+  const type = BY_STRENGTH.find((one) => offers(capabilities, one) && (auth ?? one) === one);
   if (type === undefined)
     return foreign(
-      `does not offer ${auth === undefined ? 'a known kind of login' : `auth="${auth.toLowerCase()}"`}`,
+      `does not offer ${auth === undefined ? 'a supported authentication type' : `auth="${auth.toLowerCase()}"`}`,
     );
-  if (type === 'MD2') return foreign('wants a login with MD2');
-  if (type !== 'NONE' && !able.signsAll) return foreign('does not authenticate its responses');
+  if (type === 'MD2') return foreign('requires MD2 authentication');
+  if (type !== 'NONE' && !capabilities.signsAll) return foreign('does not authenticate its responses');
   return loginV15(login, AUTH_TYPES[type]);
 }
 
@@ -99,19 +99,19 @@ async function raise({ link, level, wait }: Login, opened: Opened): Promise<Open
 interface Capabilities {
   readonly kind: 'capabilities';
   readonly v20: boolean;
-  /** Authentication types of IPMI 1.5, a bit each. */
+  /** A bit mask of the IPMI 1.5 authentication types. */
   readonly authTypes: number;
   /** Whether every message of an IPMI 1.5 session is authenticated, and not only the login. */
   readonly signsAll: boolean;
 }
 
 const ABOUT_V20 = 0x80;
-/** Bits that say that authentication is off for all messages, or for those that a user may send. */
+/** The bits that disable authentication for all messages, or for user-level messages. */
 const UNSIGNED = 0x18;
 
 /**
- * Asks twice at most, with a wait each. `aboutV20`: the first time also for IPMI 2.0, which an older BMC refuses or
- * ignores.
+ * Makes at most two attempts, each with its own timeout. With `aboutV20`, the first also requests the IPMI 2.0
+ * capabilities, which an older BMC refuses or ignores.
  */
 async function askCapabilities(login: Login, aboutV20: boolean): Promise<Capabilities | NotOpened> {
   const { link, level, wait } = login;
@@ -125,19 +125,19 @@ async function askCapabilities(login: Login, aboutV20: boolean): Promise<Capabil
           link.send(SESSIONLESS.wrap({ sequence: 0, message: encodeRequest(one, 0) }));
       },
       (packet) => {
-        const heard = SESSIONLESS.unwrap(packet);
-        const response = heard && decodeResponse(heard.message, plain, 0);
+        const received = SESSIONLESS.unwrap(packet);
+        const response = received && decodeResponse(received.message, plain, 0);
         return response && counts(response) ? response : undefined;
       },
       wait,
     );
   const answer = await ask([first], () => true);
-  // After silence the first question goes along: a BMC that is just coming back must not be taken for an old one.
+  // After a timeout the first request is repeated too, so that a restarting BMC is not mistaken for an old one.
   const questions = answer === undefined && aboutV20 ? [first, plain] : [plain];
   const last = answer?.code === 0 ? answer : ((await ask(questions, ({ code }) => code === 0)) ?? answer);
   if (last === undefined) return unanswered(link, { kind: 'silent' });
   if (last.code !== 0 || last.data.length < 4)
-    return foreign(`does not tell its capabilities: completion code ${hex(last.code)}`);
+    return foreign(`did not report its capabilities (completion code ${hex(last.code)})`);
   const types = last.data.readUInt8(1);
   return {
     kind: 'capabilities',

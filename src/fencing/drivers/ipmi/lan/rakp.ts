@@ -1,22 +1,22 @@
-/** The handshake of IPMI 2.0: Open Session and RAKP 1 to 4, in which both sides prove the password (13.17 to 13.31). Pure. */
+/** The IPMI 2.0 handshake, in which both sides prove the password: Open Session and RAKP 1 to 4 (13.17 to 13.31). */
 import { LEVELS } from './commands.ts';
 import { uint32 } from './message.ts';
 import { sameBytes } from './rmcp.ts';
 import { type CipherSuite, hmac, payloadOf, type SessionKeys, wrapPayload } from './rmcp-plus.ts';
 
-/** Payload types of the BMC's three replies; each request has the type before. */
+/** The payload types of the BMC's three replies. The type of each request is one less. */
 export const OPEN_SESSION_RESPONSE = 0x11;
 export const RAKP_2 = 0x13;
 export const RAKP_4 = 0x15;
 
 export const NONCE_BYTES = 16;
 const GUID_BYTES = 16;
-/** Bit of the role: the user is looked up by name alone. */
+/** The role bit that requests a user lookup by name only. */
 const BY_NAME = 0x10;
 const INVALID_INTEGRITY_CHECK = 0x0f;
 const ALGORITHM_BYTES = 8;
 
-/** What the console brings to a handshake. */
+/** The console's parameters for a handshake. */
 export interface Offer {
   readonly suite: CipherSuite;
   readonly user: Buffer;
@@ -30,13 +30,13 @@ export interface Offer {
 export interface HandshakeReply {
   /** Repeats the tag of the request. */
   readonly tag: number;
-  /** 0, or why the BMC refuses. */
+  /** 0, or the reason for a refusal. */
   readonly status: number;
-  /** What follows the console's session id. */
+  /** The bytes after the console's session id. */
   readonly body: Buffer;
 }
 
-/** Reply of that type to this console. A refusal need not name the session: BMCs cut it short or leave the id zero. */
+/** Parses a reply to this console. A refusal may lack the session id, because BMCs truncate it or leave the id zero. */
 export function readReply(packet: Buffer, type: number, consoleId: number): HandshakeReply | undefined {
   const payload = payloadOf(packet, type);
   if (payload === undefined || payload.length < 2) return undefined;
@@ -46,7 +46,7 @@ export function readReply(packet: Buffer, type: number, consoleId: number): Hand
 }
 
 export function openSessionRequest({ suite, level, consoleId }: Offer): Buffer {
-  // 0 asks for the highest level that the suite allows.
+  // 0 requests the highest level that the suite allows.
   const wanted = LEVELS[level] === 'ADMINISTRATOR' ? 0 : level;
   const algorithms = suite.algorithms.map((one, kind) =>
     Buffer.of(kind, 0, 0, ALGORITHM_BYTES, one, 0, 0, 0),
@@ -55,7 +55,7 @@ export function openSessionRequest({ suite, level, consoleId }: Offer): Buffer {
   return wrapPayload(OPEN_SESSION_RESPONSE - 1, payload);
 }
 
-/** The BMC's id of the session; undefined unless it agrees to exactly the suite that was offered. */
+/** Returns the BMC's session id, or undefined unless the BMC accepts exactly the offered suite. */
 export function agreedSession({ suite }: Offer, { body }: HandshakeReply): number | undefined {
   const agrees = (one: number, kind: number): boolean => body[8 + kind * ALGORITHM_BYTES] === one;
   return suite.algorithms.every(agrees) ? body.readUInt32LE(0) : undefined;
@@ -66,15 +66,15 @@ export function rakp1({ level, user, nonce }: Offer, bmcId: number, tag: number)
   return wrapPayload(RAKP_2 - 1, Buffer.concat([Buffer.of(tag, 0, 0, 0), uint32(bmcId), nonce, role, user]));
 }
 
-/** What follows from a RAKP 2 that proves the password. */
+/** The values derived from a RAKP 2 that proves the password. */
 export interface Proven {
   readonly keys: SessionKeys;
   readonly rakp3: Buffer;
-  /** Whether RAKP 4 shows that the BMC has the same keys; with another K_g it has not. */
+  /** Whether RAKP 4 shows that the BMC has the same keys, which requires the same K_g. */
   readonly confirms: (rakp4: HandshakeReply) => boolean;
 }
 
-/** Undefined when the BMC has another password. */
+/** Returns undefined if the BMC has a different password. */
 export function readRakp2(offer: Offer, bmcId: number, { body }: HandshakeReply): Proven | undefined {
   const { suite, user, password, kg, level, consoleId, nonce } = offer;
   const theirs = body.subarray(0, NONCE_BYTES);
@@ -91,7 +91,7 @@ export function readRakp2(offer: Offer, bmcId: number, { body }: HandshakeReply)
   };
 }
 
-/** A RAKP 3 that gives the handshake up, so that the BMC frees the session at once. */
+/** Builds a RAKP 3 that aborts the handshake, so that the BMC frees the session immediately. */
 export function abandonment(bmcId: number): Buffer {
   return rakp3(INVALID_INTEGRITY_CHECK, bmcId, Buffer.alloc(0));
 }

@@ -1,4 +1,4 @@
-/** Datagrams of IPMI 2.0: plain during the handshake, then signed and encrypted (IPMI 2.0, 13.6, 13.28, 13.29). Pure. */
+/** IPMI 2.0 datagrams, which are plain during the handshake and then signed and encrypted (13.6, 13.28, 13.29). */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import type { Random } from '#src/host/ports.ts';
 import { uint32 } from './message.ts';
@@ -6,9 +6,9 @@ import { type Framing, isRmcp, RMCP_HEADER, sameBytes } from './rmcp.ts';
 
 export interface CipherSuite {
   readonly hash: 'sha1' | 'sha256';
-  /** Numbers of its algorithms for authentication, integrity and confidentiality. */
+  /** The numbers of the authentication, integrity and confidentiality algorithms. */
   readonly algorithms: readonly [number, number, number];
-  /** Bytes of an HMAC that a datagram carries. */
+  /** The number of HMAC bytes in a datagram. */
   readonly codeBytes: number;
 }
 
@@ -19,26 +19,26 @@ export const CIPHER_SUITES: ReadonlyMap<string, CipherSuite> = new Map([
 ]);
 
 const FORMAT = 0x06;
-/** Payload type of an IPMI message that is encrypted and authenticated. */
+/** The payload type of an encrypted and authenticated IPMI message. */
 const SEALED_MESSAGE = 0xc0;
 const HEAD_BYTES = 16;
 const BLOCK = 16;
 const NEXT_HEADER = 0x07;
-/** Length of the constants from which the keys are derived, with either hash. */
+/** The length of the key derivation constants, which is the same for both hashes. */
 const CONSTANT_BYTES = 20;
 
 export function hmac({ hash }: CipherSuite, key: Uint8Array, ...parts: readonly Uint8Array[]): Buffer {
   return createHmac(hash, key).update(Buffer.concat(parts)).digest();
 }
 
-/** A datagram; without id and sequence, one of the handshake. */
+/** Builds a datagram. Handshake datagrams have no session id or sequence number. */
 export function wrapPayload(type: number, payload: Buffer, sessionId = 0, sequence = 0): Buffer {
   const length = uint32(payload.length).subarray(0, 2);
   const head = [RMCP_HEADER, Buffer.of(FORMAT, type), uint32(sessionId), uint32(sequence), length];
   return Buffer.concat([...head, payload]);
 }
 
-/** Payload of a datagram of that type; undefined for any other, and for one that is cut short. */
+/** Returns the payload, or undefined if the datagram has another type or is truncated. */
 export function payloadOf(packet: Buffer, type: number): Buffer | undefined {
   if (packet.length < HEAD_BYTES || !isRmcp(packet)) return undefined;
   if (packet[4] !== FORMAT || packet[5] !== type) return undefined;
@@ -50,7 +50,7 @@ export interface SessionKeys {
   readonly suite: CipherSuite;
   /** The session integrity key, from which the others are derived. */
   readonly sik: Buffer;
-  /** Each side has an id of its own for the session, and is addressed by it. */
+  /** Each side is addressed by its own session id. */
   readonly consoleId: number;
   readonly bmcId: number;
 }

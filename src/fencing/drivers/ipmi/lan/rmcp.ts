@@ -1,11 +1,11 @@
-/** Datagrams of IPMI 1.5, also those of IPMI 2.0 before it is known that the BMC speaks it (IPMI 2.0, 13.6, 22.17). Pure. */
+/** IPMI 1.5 datagrams, which are also used until the BMC is known to support IPMI 2.0 (IPMI 2.0, 13.6 and 22.17). */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { padded, uint32 } from './message.ts';
 
-/** RMCP 1.0, no acknowledgement wanted, class IPMI. */
+/** RMCP 1.0, no acknowledgment requested, class IPMI. */
 export const RMCP_HEADER = Buffer.from([0x06, 0x00, 0xff, 0x07]);
 
-/** Authentication types of IPMI 1.5. */
+/** The IPMI 1.5 authentication types. */
 export const AUTH_TYPES = { NONE: 0, MD2: 1, MD5: 2, PASSWORD: 4 } as const;
 export const PASSWORD_BYTES = 16;
 const CODE_BYTES = 16;
@@ -18,10 +18,10 @@ export interface Numbered {
   readonly message: Buffer;
 }
 
-/** How the messages of one session are put into datagrams, and taken out. */
+/** Wraps the messages of one session in datagrams, and unwraps them. */
 export interface Framing {
   wrap(numbered: Numbered): Buffer;
-  /** Undefined unless the datagram is of this session, and authenticated as the session demands. */
+  /** Returns undefined unless the datagram belongs to this session and is correctly authenticated. */
   unwrap(packet: Buffer): Numbered | undefined;
 }
 
@@ -64,5 +64,5 @@ export function framingV15(authType: number, sessionId: number, password: Uint8A
   };
 }
 
-/** Framing of what is asked before there is a session. */
+/** The framing of requests outside a session. */
 export const SESSIONLESS: Framing = framingV15(AUTH_TYPES.NONE, 0, Buffer.alloc(0));
