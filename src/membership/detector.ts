@@ -147,8 +147,8 @@ export class Detector {
       before === peer.state && !renewed
         ? undefined
         : { id: peer.id, from: before, to: peer.state, renewed, silentFor: 0 };
-    const says = peer.heartbeat;
-    const saysAgain = says?.state !== previous?.state || says?.toLeave !== previous?.toLeave;
+    const announced = peer.heartbeat;
+    const saysAgain = announced?.state !== previous?.state || announced?.toLeave !== previous?.toLeave;
     return { verdict: 'accepted', change, greet: renewed || !hearsUs, saysAgain };
   }
 

@@ -109,11 +109,11 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     const socket = sockets.get(link);
     const { peers, local } = links[link] as HeartbeatLink;
     if (socket === undefined) return;
-    const said = deps.compose(link, sequence, { pausedMs, failedSends });
-    mtus = said.mtus ?? [];
-    let plain = encodeHeartbeat(said);
+    const outgoing = deps.compose(link, sequence, { pausedMs, failedSends });
+    mtus = outgoing.mtus ?? [];
+    let plain = encodeHeartbeat(outgoing);
     const padding = length - overheadOf(local) - plain.length;
-    if (length > 0) plain = encodeHeartbeat({ ...said, padding: Math.max(1, padding) });
+    if (length > 0) plain = encodeHeartbeat({ ...outgoing, padding: Math.max(1, padding) });
     const packet = deps.sealer.seal(plain);
     for (const [peer, address] of peers) {
       if (only !== undefined && only !== peer) continue;

@@ -1,7 +1,6 @@
 /**
- * All that can happen to a simulated cluster from outside: faults of power, cables, devices, disks and clocks, and what
- * operators do. A list of actions with times is a scenario; scenarios come from scenario files and from seeds. Data
- * only.
+ * The external events that can affect a simulated cluster: operator actions, and faults in power, cables, devices,
+ * disks and clocks. A scenario is a list of timed actions, read from a file or generated from a seed.
  */
 
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
@@ -10,54 +9,54 @@ import type { Errno, InterfaceMode, SocketCall } from './interfaces.ts';
 import type { KeyFile } from './key-files.ts';
 import type { KernelVersion } from './lock-manager.ts';
 
-/** Id of a node. */
+/** A node ID. */
 type At = number;
 
 /** How a fence device behaves from now on. */
 export type DeviceMode =
   | 'ok'
-  /** Answers after seconds instead of fractions of a second. */
+  /** Responds after seconds instead of fractions of a second. */
   | 'slow'
   | 'fails'
   | 'hangs'
   | 'wrong-password'
-  /** Reports success, but switches nothing. Its status is true. */
+  /** Reports success but does not switch the power. Its status is accurate. */
   | 'does-nothing'
-  /** Switches as told, but its status always reads on. */
+  /** Switches the power correctly, but its status always reads on. */
   | 'reads-on'
-  /** Reports success, but switches seconds later, as many BMCs do. Its status is true. */
+  /** Reports success but switches seconds later, as many BMCs do. Its status is accurate. */
   | 'late'
-  /** Switches nothing, and its status always reads off. See false-readings.ts for what that excuses. */
+  /** Does not switch the power, and its status always reads off. See false-readings.ts for what that excuses. */
   | 'lies'
-  /** A BMC that restarts: it is silent for a while, then behaves like `lies` for 25 s, and then works again. */
+  /** A restarting BMC, which stops responding, then behaves like `lies` for 25 s, and then recovers. */
   | 'restarts'
-  /** Shares the power supply of its host: without mains it does not answer (and can't switch on). */
+  /** Shares its host's power supply, so without mains power it cannot respond or power the host on. */
   | 'shares-power';
 
 export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full';
 /**
- * How an operation goes. `post-copy`: a migrated guest goes on at the target before all of its memory is there.
- * `no-cancel`: as under Xen, a migration takes long, nobody can cancel it, and both hosts say nothing of the guest.
+ * The behavior of an operation. `post-copy`: the guest resumes on the target before all of its memory has arrived.
+ * `no-cancel`: as under Xen, the migration is slow and cannot be canceled, and neither host reports the guest's state.
  * `torn`: the target receives the whole guest, but its reply is lost, so the source resumes.
- * `withdrawn`, of a monitor: the kernel has given the file system up, and only a reset of the host mends that.
+ * `withdrawn` (monitor only): the kernel has withdrawn the file system, and only a host reset recovers it.
  */
 export type Manner = 'ok' | 'fail' | 'hang' | 'slow' | 'post-copy' | 'no-cancel' | 'torn' | 'withdrawn';
 
 export type Action =
   /** Power and daemons. */
   | { readonly kind: 'power-on' | 'power-off'; readonly node: At }
-  /** The host loses its power and boots again at once. */
+  /** The host loses power and boots again immediately. */
   | { readonly kind: 'reset'; readonly node: At }
   /** SIGKILL. With `restart` systemd starts the daemon after RestartSec, else it stays down until `start-daemon`. */
   | { readonly kind: 'kill-daemon'; readonly node: At; readonly restart: boolean }
   | { readonly kind: 'start-daemon'; readonly node: At }
-  /** `systemctl restart picket`: services go on. */
+  /** `systemctl restart picket`, which leaves services running. */
   | { readonly kind: 'restart-daemon'; readonly node: At }
   /** `systemctl stop picket`: the node leaves. */
   | { readonly kind: 'leave'; readonly node: At }
-  /** The whole host stands still (services too) and wakes up late: its timers fire then. */
+  /** The whole host stalls, including its services. Overdue timers fire when it resumes. */
   | { readonly kind: 'pause'; readonly node: At; readonly ms: Millis }
-  /** Only the daemon stands still, as after SIGSTOP. */
+  /** Only the daemon stalls, as after SIGSTOP. */
   | { readonly kind: 'stop-daemon'; readonly node: At; readonly ms: Millis }
   /** Cuts the cables between two nodes, on all links unless `link` names one. */
   | {
@@ -69,10 +68,10 @@ export type Action =
     }
   /** Cuts a node off from all others, on all links unless `link` names one. */
   | { readonly kind: 'isolate'; readonly node: At; readonly link?: number }
-  /** Nodes of different groups do not hear each other; a node in no group is alone. */
+  /** Partitions the network into groups. A node in no group is isolated. */
   | { readonly kind: 'split'; readonly groups: readonly (readonly At[])[] }
   | { readonly kind: 'heal' }
-  /** A host's interface on a link. `heal` leaves it as it is. */
+  /** Sets the state of a host's interface on a link. `heal` does not reset it. */
   | { readonly kind: 'interface'; readonly node: At; readonly link: number; readonly mode: InterfaceMode }
   /** A socket call that fails with `error` on that link, on any socket, until it is `ok` again. */
   | {
@@ -82,38 +81,38 @@ export type Action =
       readonly call: SocketCall;
       readonly error: Errno | 'ok';
     }
-  /** MTU of a link: longer packets get lost, as behind a tunnel. Heartbeats pass, long segments of sessions don't. */
+  /** Sets a link's MTU. Larger packets are dropped, as in a tunnel, so heartbeats may pass while sessions hang. */
   | { readonly kind: 'mtu'; readonly link: number; readonly bytes: number }
-  /** Key file of a node, used from the next start of its daemon on. */
+  /** Replaces a node's key file, effective at the next daemon start. */
   | { readonly kind: 'key'; readonly node: At; readonly file: KeyFile }
-  /** The host boots with a new system: nothing of before is on its disk, and it has a key file of its own. */
+  /** The host boots a fresh installation with an empty disk and its own key file. */
   | { readonly kind: 'reinstall'; readonly node: At }
-  /** Fractions 0..1 of the datagrams that vanish, come twice, come late (out of order). */
+  /** The fractions (0..1) of datagrams that are lost, duplicated and reordered. */
   | { readonly kind: 'loss'; readonly lost: number; readonly doubled: number; readonly late: number }
-  /** Longest time that a packet takes. */
+  /** Sets the maximum packet delay. */
   | { readonly kind: 'latency'; readonly ms: Millis }
   /** All sessions of the node break now; new ones may be opened. */
   | { readonly kind: 'break-sessions'; readonly node: At }
   /** Replays datagrams that this node sent in earlier runs of its daemon, or in this one, to their receivers. */
   | { readonly kind: 'replay'; readonly node: At }
-  /** Sends datagrams of somebody without the key to this node. */
+  /** Sends this node datagrams forged without the key. */
   | { readonly kind: 'unauthenticated-peer'; readonly node: At }
-  /** Brings the ping target or the witness in reach of `node`, or out of it; without `node`, of all nodes. */
+  /** Makes the ping target or the witness reachable or unreachable from `node`, or by default from all nodes. */
   | { readonly kind: 'ping-target' | 'witness'; readonly up: boolean; readonly node?: At }
   /** Fence devices, disks, clocks. */
-  /** `ms`: delay of a device that is `late`. */
+  /** `ms` is the delay of a `late` device. */
   | { readonly kind: 'device'; readonly node: At; readonly mode: DeviceMode; readonly ms?: Millis }
   /** Whether `by` can reach the device of `node`. */
   | { readonly kind: 'device-path'; readonly node: At; readonly by: At; readonly up: boolean }
   | { readonly kind: 'disk'; readonly node: At; readonly mode: DiskMode }
-  /** `tear`: the next loss of power leaves a part of what was being written. `corrupt`: bits of the ledger flip now. */
+  /** `tear` makes the next power loss leave a partial write. `corrupt` flips bits in the ledger immediately. */
   | { readonly kind: 'tear' | 'corrupt'; readonly node: At }
   /** The wall clock jumps by that much. */
   | { readonly kind: 'clock'; readonly node: At; readonly by: Millis }
-  /** Services. Names as in cluster.xml: `service:web`. */
-  /** Everything of a running service dies, or only `resource`. */
+  /** Services are named as in cluster.xml, such as `service:web`. */
+  /** Crashes all resources of a running service, or only `resource`. */
   | { readonly kind: 'crash'; readonly service: string; readonly resource?: string }
-  /** Somebody migrates a guest to `target` without Picket (`virsh migrate`). */
+  /** An operator migrates a guest to `target` without Picket (`virsh migrate`). */
   | { readonly kind: 'by-hand'; readonly service: string; readonly target: At }
   /** An operator starts the service, or only `resource`, on a node without Picket (`systemctl start`). */
   | { readonly kind: 'manual-start'; readonly service: string; readonly node: At; readonly resource?: string }
@@ -124,7 +123,7 @@ export type Action =
       readonly operation: 'start' | 'stop' | 'monitor' | 'migrate';
       readonly manner: Manner;
     }
-  /** Commands of operators, given to the daemon of `node`. */
+  /** Operator commands, sent to the daemon on `node`. */
   | {
       readonly kind: 'operator';
       readonly node: At;
@@ -140,35 +139,35 @@ export type Action =
     }
   | { readonly kind: 'reboot'; readonly node: At; readonly target: At }
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }
-  /** An operator decides that this node's copy of a DRBD resource counts. */
+  /** An operator chooses this node's copy of a DRBD resource as the current data. */
   | { readonly kind: 'use-data'; readonly node: At; readonly resource: string }
   /** The kernel of a node; see LockWorld.install. */
   | { readonly kind: 'kernel'; readonly node: At; readonly version: KernelVersion }
   /** An operator runs the commands that this node's status proposes for a DRBD split brain. */
   | { readonly kind: 'resolve-split-brain'; readonly node: At }
-  /** An operator mounts a cluster file system of which Picket knows nothing, or unmounts it. */
+  /** An operator mounts or unmounts a cluster file system that Picket does not manage. */
   | { readonly kind: 'mount' | 'unmount'; readonly node: At; readonly resource: string }
-  /** An operator reads the status there, and follows one of the commands it proposes to the letter; see advice.ts. */
+  /** An operator reads the node's status and runs one of the suggested commands verbatim. See advice.ts. */
   | { readonly kind: 'follow-advice'; readonly node: At }
-  /** An operator confirms that the target is off after a look: done only if that is true. */
+  /** An operator checks that the target is off and confirms it only if that is true. */
   | { readonly kind: 'confirm-down'; readonly node: At; readonly target: At }
-  /** An operator confirms without a look. For scenarios in which Picket knows better, and has to refuse. */
+  /** An operator confirms without checking, for scenarios in which Picket must refuse. */
   | { readonly kind: 'confirm-blindly'; readonly node: At; readonly target: At };
 
 /** An action and its time. */
 export interface Planned {
-  /** ms since the beginning. */
+  /** Milliseconds since the start. */
   readonly at: Millis;
   readonly what: Action;
 }
 
-/** A cluster and what happens to it. */
+/** A cluster and its planned actions. */
 export interface Simulation {
   /** cluster.xml, as text. Fence devices use the agent `fence_sim`, resources the type `sim`. */
   readonly xml: string;
-  /** Seed for all that the plan leaves open: delays, losses, luck. */
+  /** The seed for everything that the plan leaves open, such as delays and packet loss. */
   readonly seed: number;
-  /** Actions in the order of time. */
+  /** In chronological order. */
   readonly plan: readonly Planned[];
   /** Duration of the scenario. */
   readonly length: Millis;

@@ -1,8 +1,7 @@
 /**
- * An operator who follows Picket's advice to the letter. He reads the status of one node, or the error that was the
- * last answer there, takes one of the proposed commands, makes sure of its condition in the world as it really is, and
- * of nothing else, and types it: a while later, and now and then at another node. So a condition that is missing, or
- * too weak, ends in a broken rule.
+ * Simulates an operator who follows Picket's advice literally. The operator reads a node's status or last error, picks
+ * a suggested command, verifies only its stated precondition against the real state, and runs it after a delay,
+ * sometimes on another node. A missing or weak precondition therefore leads to an invariant violation.
  */
 
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
@@ -21,13 +20,13 @@ export interface AdviceParts extends OperatorParts {
 }
 
 const SALT = 0xad71ce;
-/** Longest pause before the condition is checked: the operator may be called away after reading. */
+/** The maximum delay before the precondition is checked. The operator may be interrupted after reading. */
 const LONG_MS = 40_000;
 const SHORT_MS = 3_000;
-/** Longest way from the console of one host to the keyboard of another. */
+/** The maximum time to get from one host's console to another's. */
 const WALK_MS = 8_000;
 
-/** False when no proposed command can be given here. The advice of an error comes first, and is followed once. */
+/** Returns false if no suggested command can be run. Advice from an error has priority and is followed only once. */
 export function followAdvice(parts: AdviceParts, node: number): boolean {
   const status = asks(parts.world.host(node))?.status();
   if (status === undefined) return false;
@@ -43,14 +42,14 @@ function followOne(parts: AdviceParts, reader: number, steps: readonly Step[]): 
     return node === undefined || actOf(parts, node, step.command) === undefined ? [] : [{ step, node }];
   });
   if (found.length === 0) return false;
-  // The choice depends on the seed and the time alone, so that it stays the same while a scenario is shrunk.
+  // The choice depends only on the seed and the time, so that it stays the same while a scenario is shrunk.
   const dice = createDice((world.seed ^ SALT) + Math.round(world.now));
   const { step, node } = dice.pick(found);
   const pause = dice.below(dice.chance(0.2) ? LONG_MS : SHORT_MS);
   const at = step.on === undefined && dice.chance(0.2) ? dice.pick(world.hosts).id : node;
   const walk = dice.chance(0.3) ? dice.below(WALK_MS) : 0;
   parts.after(pause, () => {
-    if (!makeSure(parts, step)) return;
+    if (!ensurePrecondition(parts, step)) return;
     parts.after(walk, () => {
       if (actOf(parts, at, step.command)?.() !== true) return;
       parts.tell(`an operator follows advice at ${world.host(at).name}: ${commandLine(step)}`);
@@ -63,22 +62,22 @@ function idOf({ hosts }: World, name: string | undefined): number | undefined {
   return hosts.find((host) => host.name === name)?.id;
 }
 
-/** Gives the command; true when that was possible. */
+/** Runs the command and returns whether that was possible. */
 type Act = () => boolean;
 
-/** Undefined for commands that only show something, and for programs that this world does not have. */
+/** Returns undefined for read-only commands and for programs that are not simulated. */
 function actOf(parts: AdviceParts, node: number, command: readonly string[]): Act | undefined {
   const { world } = parts;
   const [program, ...args] = command;
   const host = world.host(node);
   if (program === 'systemctl' && args.at(-1) === 'picket') return () => restart(host);
   if (program === 'scp') return () => copyKey(world, host, args);
-  const what = program === 'picket' ? typedOf(world, node, args) : undefined;
-  const although: Although = {
+  const what = program === 'picket' ? parseCommand(world, node, args) : undefined;
+  const overrides: Although = {
     althoughUnclear: args.includes('--although-unclear'),
     althoughPowerIsOn: args.includes('--although-power-is-on'),
   };
-  return what && (() => type(parts, what, although));
+  return what && (() => type(parts, what, overrides));
 }
 
 type Host = ReturnType<World['host']>;
@@ -90,7 +89,7 @@ function restart(host: Host): boolean {
   return true;
 }
 
-/** `scp node1:/etc/picket/authkey /etc/picket/authkey`. Fails unless the other node has the cluster's key. */
+/** `scp node1:/etc/picket/authkey /etc/picket/authkey`. Fails unless the source node has the cluster key. */
 function copyKey(world: World, host: Host, args: readonly string[]): boolean {
   const from = idOf(world, args[0]?.split(':')[0]);
   if (!host.powered || from === undefined || !world.host(from).powered) return false;
@@ -104,25 +103,29 @@ const SERVICE_VERBS = [
   'thaw' as const,
 ];
 
-function typedOf(world: World, node: number, [word = '', ...rest]: readonly string[]): Typed | undefined {
+function parseCommand(
+  world: World,
+  node: number,
+  [subcommand = '', ...rest]: readonly string[],
+): Typed | undefined {
   const [first = '', second] = rest.filter((one) => !one.startsWith('-'));
-  const verb = SERVICE_VERBS.find((one) => one === word);
+  const verb = SERVICE_VERBS.find((one) => one === subcommand);
   if (verb !== undefined)
     return serviceCommand(world, { kind: 'operator', node, verb, service: first }, second);
-  if (word === 'lock' || word === 'unlock') return { kind: 'restrict', node, verb: word };
-  if (word === 'maintenance')
+  if (subcommand === 'lock' || subcommand === 'unlock') return { kind: 'restrict', node, verb: subcommand };
+  if (subcommand === 'maintenance')
     return { kind: 'restrict', node, verb: first === 'on' ? 'maintenance-on' : 'maintenance-off' };
   const target = idOf(world, first);
   if (target === undefined) return undefined;
-  switch (word) {
+  switch (subcommand) {
     case 'standby':
     case 'online':
-      return { kind: 'standby', node, on: word === 'standby', target };
+      return { kind: 'standby', node, on: subcommand === 'standby', target };
     case 'reboot':
     case 'confirm-down':
-      return { kind: word, node, target };
+      return { kind: subcommand, node, target };
     case 'fence':
-      // Switches nothing.
+      // A test does not switch the power.
       if (rest.includes('--test')) return undefined;
       return { kind: 'fence', node, target, action: rest.includes('--off') ? 'off' : 'reboot' };
     default:
@@ -142,8 +145,8 @@ function serviceCommand(
   return { ...what, service: service.id, ...(target !== undefined && { target }) };
 }
 
-/** Checks the condition of a proposed command, or brings it about; false when it does not hold. */
-function makeSure({ world, invariants }: AdviceParts, { command, condition }: Step): boolean {
+/** Checks or establishes the precondition of a suggested command. Returns false if it does not hold. */
+function ensurePrecondition({ world, invariants }: AdviceParts, { command, condition }: Step): boolean {
   switch (condition?.kind) {
     case 'node-is-off': {
       const target = idOf(world, condition.node);
@@ -154,7 +157,7 @@ function makeSure({ world, invariants }: AdviceParts, { command, condition }: St
     case 'service-is-stopped': {
       const { service } = condition;
       const hosts = world.hosts.filter(({ name }) => condition.nodes.includes(name));
-      // With --although-unclear the service must be stopped already; nobody sees what runs on a host that stands still.
+      // --although-unclear requires that the service is already stopped, which cannot be verified on a stalled host.
       const isSeen = ({ id, paused }: Host): boolean =>
         !paused && world.services.active(service, id).size === 0;
       if (command.includes('--although-unclear') && !hosts.every(isSeen)) return false;
@@ -162,7 +165,7 @@ function makeSure({ world, invariants }: AdviceParts, { command, condition }: St
       return true;
     }
     default:
-      // The other conditions are about repairs: a command that comes too early costs time, but breaks no rule.
+      // The other preconditions concern repairs. Running such a command early wastes time but violates no invariant.
       return true;
   }
 }

@@ -1,4 +1,4 @@
-/** Agents of the daemons in a simulated world: DRBD's own one, and those of the types that begin with `sim`. */
+/** The resource agents of simulated daemons: the real DRBD agent and the `sim*` types. */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { createRegistry } from '#src/agents/registry.ts';
@@ -13,7 +13,7 @@ export function simulatedAgents(): AgentRegistry {
 const fileSystemAgent: Agent = {
   ...simAgent,
   type: 'simfs',
-  summary: 'a cluster file system of a simulated world',
+  summary: 'a simulated cluster file system',
   start: (operation) => change(operation, 'start', undefined, MOUNT_PROGRAM),
   stop: (operation) => change(operation, 'stop', undefined, MOUNT_PROGRAM),
   hasLockspace: () => true,

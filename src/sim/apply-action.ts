@@ -1,4 +1,4 @@
-/** Makes each kind of action real in a simulated world, and tells whether it changed anything. */
+/** Applies actions to a simulated world. */
 import { startOrder } from '#src/config/order.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';
@@ -18,7 +18,7 @@ export interface ActionParts extends AdviceParts {
 
 type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;
 
-/** True when the action had an effect at once. `tear` has one later, or never, and is counted by the world then. */
+/** Returns true if the action had an immediate effect. The world counts `tear` if and when it takes effect. */
 export function apply(parts: ActionParts, what: Action): boolean {
   const { world, intruders } = parts;
   const { network, power } = world;
@@ -52,9 +52,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'heal':
       return network.heal();
     case 'interface':
-      return tellNetwork(network, network.interfaces.become(what.node, what.link, what.mode));
+      return notifyNetwork(network, network.interfaces.become(what.node, what.link, what.mode));
     case 'socket':
-      return tellNetwork(network, network.interfaces.answer(what.node, what.link, what.call, what.error));
+      return notifyNetwork(network, network.interfaces.answer(what.node, what.link, what.call, what.error));
     case 'mtu':
       return network.setMtu(what.link, what.bytes);
     case 'key':
@@ -94,7 +94,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'crash':
       return crash(world, what);
     case 'by-hand':
-      return moveByHand(world, what);
+      return migrateManually(world, what);
     case 'manual-start':
       return (
         world.host(what.node).powered && world.services.startManually(what.service, what.node, what.resource)
@@ -160,7 +160,7 @@ function isolate({ hosts, network }: World, { node, link }: Of<'isolate'>): bool
 }
 
 function split({ hosts, network }: World, { groups }: Of<'split'>): boolean {
-  // A node in no group is alone.
+  // A node in no group is isolated.
   const groupOf = ({ id }: SimHost): number => {
     const index = groups.findIndex((group) => group.includes(id));
     return index < 0 ? -id : index;
@@ -172,7 +172,7 @@ function split({ hosts, network }: World, { groups }: Of<'split'>): boolean {
   return cut;
 }
 
-function tellNetwork(network: World['network'], changed: boolean): boolean {
+function notifyNetwork(network: World['network'], changed: boolean): boolean {
   network.hostChanged();
   return changed;
 }
@@ -208,8 +208,8 @@ function crash(world: World, { service, resource }: Of<'crash'>): boolean {
   return nodes.length > 0;
 }
 
-/** Migrates a guest without Picket, if both hosts live and reach each other. */
-function moveByHand(world: World, { service, target }: Of<'by-hand'>): boolean {
+/** Migrates a guest without Picket, if both hosts are running and can reach each other. */
+function migrateManually(world: World, { service, target }: Of<'by-hand'>): boolean {
   const config = world.config.services.find(({ id }) => id === service);
   const isGuest = config !== undefined && startOrder(config).every(({ type }) => type === 'simguest');
   const [from] = world.where(service);
@@ -226,7 +226,7 @@ function behave({ services, locks }: World, { service, node, operation, manner }
   return (before[operation] ?? 'ok') !== manner;
 }
 
-/** Before an operator disables a service that could not be stopped, he stops it by hand (S7). */
+/** Before disabling a service that could not be stopped, the operator stops it manually (S7). */
 function operator(parts: ActionParts, what: Of<'operator'>): boolean {
   const { world } = parts;
   const { node, verb, service } = what;

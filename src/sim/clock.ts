@@ -1,6 +1,6 @@
 /**
- * Virtual time for a simulated world: everything that happens is an event on one timeline, in order of time, and within
- * one instant in the order in which it was asked for. Nothing here knows a real clock.
+ * Virtual time for a simulated world. All events run on one timeline in chronological order, and simultaneous events
+ * run in the order in which they were scheduled. The real clock is never used.
  */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Life } from './life.ts';
@@ -11,18 +11,18 @@ type Owner = Pick<Life, 'over'> & Partial<Pick<Life, 'enter' | 'goes'>>;
 export interface Timeline {
   readonly now: Millis;
   /**
-   * Calls `fn` `delay` ms from now; the returned function cancels it. With `owner` it waits while the owner stands
-   * still, and is not called when the owner's life is over.
+   * Calls `fn` after `delay` ms and returns a function that cancels the call. With an `owner`, the call waits while the
+   * owner is stalled and is dropped if the owner has exited.
    */
   after(delay: Millis, fn: () => void, owner?: Owner): Cancel;
-  /** As `after`, without an owner and without a way to cancel it. */
+  /** Like `after`, but has no owner and cannot be canceled. */
   post(delay: Millis, fn: () => void): void;
   /**
-   * Carries out all that is due within the next `duration` ms. Promises settle between two events, so that what an
-   * event set in motion goes on at that instant. `afterEach` is called after every event; what it throws ends the run.
+   * Runs all events due within the next `duration` ms. Promises settle between events, so the consequences of an event
+   * happen at the same instant. `afterEach` is called after every event and can abort the run by throwing.
    */
   run(duration: Millis, afterEach: () => void): Promise<void>;
-  /** Forgets all that is still to happen: what it would have used need not be kept. */
+  /** Drops all pending events so that their memory can be freed. */
   clear(): void;
 }
 
@@ -34,7 +34,7 @@ interface Due {
   cancelled: boolean;
 }
 
-/** Turns of the event loop that are requested at once. */
+/** The number of event loop iterations requested per batch. */
 const TURNS = 16;
 
 export function createTimeline(): Timeline {
@@ -42,9 +42,9 @@ export function createTimeline(): Timeline {
   let now = 0;
   let order = 0;
 
-  function plan(delay: Millis, fn: () => void, owner: Owner | undefined): Due {
-    // NaN would break the order of the queue. Node's own timers take it for 1 ms.
-    if (Number.isNaN(delay)) throw new Error('a timer without a time');
+  function schedule(delay: Millis, fn: () => void, owner: Owner | undefined): Due {
+    // NaN would break the order of the queue. Node's own timers treat it as 1 ms.
+    if (Number.isNaN(delay)) throw new Error('the timer delay is NaN');
     const due = { at: now + Math.max(0, delay), order: order++, fn, owner, cancelled: false };
     push(queue, due);
     return due;
@@ -55,13 +55,13 @@ export function createTimeline(): Timeline {
       return now;
     },
     after(delay, fn, owner) {
-      const due = plan(delay, fn, owner);
+      const due = schedule(delay, fn, owner);
       return () => {
         due.cancelled = true;
       };
     },
     post(delay, fn) {
-      plan(delay, fn, undefined);
+      schedule(delay, fn, undefined);
     },
     run(duration, afterEach) {
       const end = now + duration;
@@ -79,7 +79,7 @@ export function createTimeline(): Timeline {
         return due !== undefined && due.at <= end ? due : undefined;
       }
 
-      /** One turn of the real event loop: promises that the last event set in motion have settled by now. */
+      /** Runs one event per iteration of the real event loop, so that the previous event's promises have settled. */
       function turn(): void {
         turns--;
         if (over) return;
@@ -95,7 +95,7 @@ export function createTimeline(): Timeline {
           }
           pop(queue);
           now = Math.max(now, due.at);
-          carryOut(due);
+          execute(due);
         } catch (error) {
           over = true;
           reject(error);
@@ -104,7 +104,7 @@ export function createTimeline(): Timeline {
         if (turns === 0) askForTurns();
       }
 
-      /** Requests many turns at once, which is cheaper than one by one: microtasks run between them all the same. */
+      /** Requesting iterations in batches is cheaper, and microtasks still run between them. */
       function askForTurns(): void {
         for (; turns < TURNS; turns++) setImmediate(turn);
       }
@@ -119,8 +119,8 @@ export function createTimeline(): Timeline {
 }
 
 /**
- * The clock of one run of a daemon: when its life is over, none of its timers fires any more. `wallAtStart`: wall clock
- * at the beginning of the world, as a function where it can jump.
+ * Creates the clock for one run of a daemon, whose timers stop firing when it exits. `wallAtStart` is the wall clock at
+ * the start of the simulation. Pass a function if the clock can jump.
  */
 export function createClock(timeline: Timeline, wallAtStart: Millis | (() => Millis), life: Owner): Clock {
   const base = typeof wallAtStart === 'number' ? () => wallAtStart : wallAtStart;
@@ -131,14 +131,14 @@ export function createClock(timeline: Timeline, wallAtStart: Millis | (() => Mil
   };
 }
 
-function carryOut(due: Due): void {
+function execute(due: Due): void {
   const { owner, fn } = due;
   if (owner === undefined) fn();
   else if (owner.enter === undefined) {
     if (!owner.over) fn();
   } else if (owner.goes === true) fn();
   else {
-    // A timer that is cancelled while its owner stands still must not fire afterwards.
+    // A timer that is canceled while its owner is stalled must not fire afterward.
     owner.enter(() => {
       if (!due.cancelled) fn();
     });
@@ -149,7 +149,7 @@ function isBefore(a: Due, b: Due): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
-/** Adds to a binary heap: the earliest is at 0, and nothing is earlier than its parent. */
+/** Adds an entry to a binary min-heap. */
 function push(heap: Due[], due: Due): void {
   let index = heap.push(due) - 1;
   while (index > 0) {

@@ -1,4 +1,4 @@
-/** The cluster.xml of a simulated world, as the daemons see it: small, with short times, every node with a fence device. */
+/** Builds a small simulated cluster configuration with short timeouts and a fence device for every node. */
 import { RESOURCE_DEFAULTS, RM_DEFAULTS, SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { PORT } from './network.ts';
@@ -7,7 +7,7 @@ import { FENCE_PROGRAM } from './power.ts';
 export interface ClusterPlan {
   readonly nodes: number;
   readonly links?: number;
-  /** Services by name, with whatever differs from one that restarts in place and may run anywhere. */
+  /** The services, with overrides for the defaults of `serviceConfig`. */
   readonly services: readonly (Partial<ServiceConfig> & { readonly name: string })[];
   readonly domains?: ClusterConfig['domains'];
   readonly heartbeat?: Partial<ClusterConfig['heartbeat']>;
@@ -79,7 +79,7 @@ function nodeConfig(id: number, links: readonly string[], unfenced: boolean): No
   };
 }
 
-/** A service of one resource that restarts in place and may run anywhere, unless `fields` say otherwise. */
+/** By default, the service has one resource, restarts in place and may run on any node. */
 export function serviceConfig(fields: Partial<ServiceConfig> & { readonly name: string }): ServiceConfig {
   const { name } = fields;
   return {

@@ -1,20 +1,20 @@
-/** Counts of what happened in a run, to show that faults really came and services really moved. */
+/** Statistics for a run, which show that faults actually occurred and services actually moved. */
 import type { LogFields } from '#src/host/ports.ts';
 
 export interface Counts {
-  /** Agents that began to start a service. */
+  /** Start operations that agents began. */
   readonly starts: number;
   /** Services that became active on another node after their owner had lost its power. */
   readonly failovers: number;
-  /** Orders to start that a member refused, and times when a coordinator held starts back. */
+  /** Start commands that a member refused or a coordinator withheld. */
   readonly startsRefused: number;
-  /** Hosts that a fence device switched off. */
+  /** Hosts powered off by a fence device. */
   readonly fences: number;
-  /** Hosts that their watchdog reset. */
+  /** Hosts reset by their watchdog. */
   readonly bites: number;
-  /** Services that an operator had to free at the end, because a stop had failed. */
+  /** Services that an operator had to clean up at the end because a stop had failed. */
   readonly freed: number;
-  /** Live migrations that came to their end. */
+  /** Completed live migrations. */
   readonly migrations: number;
 }
 
@@ -26,7 +26,7 @@ export interface Counter {
   migrated(): void;
   freed(services: number): void;
   active(service: string, node: number, is: boolean): void;
-  /** The node loses its power. To be called before its services end. */
+  /** Records a power loss. Call this before the node's services are terminated. */
   lost(node: number): void;
   /** A debug line of a daemon's log. */
   logged(fields: LogFields): void;

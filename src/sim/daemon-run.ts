@@ -1,4 +1,4 @@
-/** Runs the daemon on a simulated host: what src/apps/daemon/run.ts does, over simulated ports. */
+/** Runs the daemon on a simulated host. This mirrors src/apps/daemon/run.ts with simulated ports. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
@@ -52,7 +52,7 @@ export interface WorldParts {
   readonly follow: Follow;
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
-  /** Agents of the daemon's resources; by default those of agents.ts. */
+  /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
   readonly told: (event: ClusterEvent, scope: EventScope) => void;
 }
@@ -75,18 +75,18 @@ const HOUSEKEEPING_MS = 60_000;
 
 const PATH = '/etc/picket/cluster.xml';
 
-/** Calls `made` with the node before it starts. Rejects with HostError when it can't start. */
+/** Calls `made` with the node before starting it. Rejects with HostError if the node cannot start. */
 export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Node) => void): Promise<void> {
   const { self, timeline, dice, disk, processes, log } = parts;
   const clock = createClock(timeline, parts.wallAtStart, life);
   const files = createFiles({ disk, timeline, dice, life, processes });
   const commands = createCommands(timeline, processes, life, parts.follow);
-  const folder = createDurableFolder(files, STATE, log);
-  const store = createLedgerStore(files, folder, log);
+  const directory = createDurableFolder(files, STATE, log);
+  const store = createLedgerStore(files, directory, log);
   const { state, problem } = await store.load();
   const configuration = await openConfiguration(files, log, `${STATE}/config`, parts.config(), state);
   const own = state.known.filter(({ id }) => id === self.id).map((member) => member.incarnation);
-  const incarnation = await nextIncarnation(files, folder, parts.bootId, own);
+  const incarnation = await nextIncarnation(files, directory, parts.bootId, own);
   const events = createEventLog({
     clock,
     files,
@@ -109,9 +109,9 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     catalog: createAgentCatalog({ commands, clock, log }),
     readBmcTimer: ({ id }, cancel) =>
       new Promise((resolve) => {
-        cancel.addEventListener('abort', () => resolve('called off'), { once: true });
-        // By the daemon's clock, which stands still and ends with it.
-        parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'it shows no timer')));
+        cancel.addEventListener('abort', () => resolve('canceled'), { once: true });
+        // This uses the daemon's clock, which stalls and stops with the daemon.
+        parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
     events,
     runFolder: '/run/picket',
@@ -139,10 +139,10 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   made(node);
   await node.start();
-  keepHouse(clock, () => void folder.layBallast().catch(() => undefined));
+  scheduleHousekeeping(clock, () => void directory.layBallast().catch(() => undefined));
 }
 
-/** An interface that is down shows no carrier, as one without a cable. */
+/** An interface that is down reports no carrier, just like an unplugged one. */
 function hasCarrier(network: Network, node: number, address: string): boolean | undefined {
   const place = network.find({ host: address, port: PORT });
   if (place?.node !== node) return undefined;
@@ -150,27 +150,27 @@ function hasCarrier(network: Network, node: number, address: string): boolean | 
   return mode !== 'down' && mode !== 'no-carrier';
 }
 
-function keepHouse(clock: Clock, work: () => void): void {
+function scheduleHousekeeping(clock: Clock, work: () => void): void {
   work();
-  clock.after(HOUSEKEEPING_MS, () => keepHouse(clock, work));
+  clock.after(HOUSEKEEPING_MS, () => scheduleHousekeeping(clock, work));
 }
 
-// cluster.xml on a simulated host: JSON instead of XML, in a file of its disk once one has been written there.
+// A simulated host stores cluster.xml as JSON. The file exists on its disk only after it has been written.
 
 /** The text that `picket config push` sends. */
 export function configText(config: ClusterConfig): string {
   return JSON.stringify(config);
 }
 
-/** `world`: the configuration as long as nobody has written the file. */
+/** `world` is the configuration to use until the file has been written. */
 async function openConfiguration(
   files: Files,
   log: Log,
-  folder: string,
+  directory: string,
   world: ClusterConfig,
   { records }: DurableState,
 ): Promise<ConfigurationSource> {
-  const store = createConfigStore(files, folder, log);
+  const store = createConfigStore(files, directory, log);
   const given = made(world, configText(world));
   const readFile = async (): Promise<ReadFile> => {
     const bytes = await files.read(PATH);
@@ -198,7 +198,7 @@ function parse(text: string): ReadFile {
   try {
     return { configuration: made(JSON.parse(text) as ClusterConfig, text), problems: [] };
   } catch {
-    return { configuration: undefined, problems: ['cluster.xml:1:1: error: this is no configuration'] };
+    return { configuration: undefined, problems: ['cluster.xml:1:1: error: invalid configuration'] };
   }
 }
 

@@ -1,9 +1,9 @@
-/** UDP of a simulated host: sockets on the addresses of its links, packets over the simulated cables. */
+/** UDP for a simulated host. */
 import { type Address, type Datagrams, HostError } from '#src/host/ports.ts';
 import type { Life } from './life.ts';
 import type { Network, Place } from './network.ts';
 
-/** A datagram on the cables, which intruders record and send again later. */
+/** A datagram in transit, which intruders can record and replay. */
 export interface Packet {
   readonly bytes: Uint8Array;
   readonly from: Address;
@@ -15,7 +15,7 @@ export interface Wires {
   readonly network: Network;
   readonly sockets: Map<string, (packet: Uint8Array, from: Address) => void>;
   readonly record: (node: number, packet: Packet) => void;
-  /** Whether the kernel of that host runs: it tells senders when nobody listens on a port. */
+  /** Whether the host's kernel is running and can report closed ports to senders. */
   readonly answers: (node: number) => boolean;
 }
 
@@ -31,23 +31,23 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
     return fresh;
   }
 
-  /** Error of a send, or of the connect before it: each destination has a socket, see src/host/datagrams.ts. */
+  /** Includes connect errors, because each destination has its own socket (see src/host/datagrams.ts). */
   const errorOf = (link: number): string | undefined =>
     network.interfaces.errorOf(node, link, 'send') ?? network.interfaces.errorOf(node, link, 'connect');
 
   return {
     async open(local, receive, failed, refused) {
-      // A run that is over opens nothing, though its promises may still be on their way.
+      // A daemon that has exited must not open sockets, even if its promises are still pending.
       if (life.over) return new Promise(() => {});
       const place = network.find(local);
       const key = socketKey(local);
       if (place?.node !== node)
-        throw new HostError('EADDRNOTAVAIL', `${local.host} is no address of this host`);
+        throw new HostError('EADDRNOTAVAIL', `${local.host} is not an address of this host`);
       const unbound = network.interfaces.errorOf(node, place.link, 'bind');
       if (unbound !== undefined) throw new HostError(unbound, `cannot bind UDP ${key}: ${unbound}`);
       if (sockets.has(key)) throw new HostError('EADDRINUSE', `${key} is in use`);
       const take = (packet: Uint8Array, from: Address): void => {
-        // The fast path: most events of a world are datagrams.
+        // This is the fast path, because most simulated events are datagrams.
         if (life.goes) receive(packet, from);
         else life.enter(() => receive(packet, from), 'packet');
       };
@@ -84,7 +84,7 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
   };
 }
 
-/** Hands a packet to whoever listens there. Nobody changes its bytes, so it is not copied. */
+/** Delivers a packet to the listening socket, if any. The bytes are never modified, so they are not copied. */
 export function deliver(sockets: Wires['sockets'], to: Address, packet: Uint8Array, from: Address): void {
   sockets.get(socketKey(to))?.(packet, from);
 }

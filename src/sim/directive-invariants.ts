@@ -1,6 +1,6 @@
 /**
- * S8, checked on the disks: a directive that was answered with success is stored by the members, then and at the end. A
- * command counts unless another one about the same service was in progress at the same time or came later.
+ * Checks S8 on the disks: an acknowledged directive is stored by the members, both immediately and at the end of the
+ * run. A command is exempt if another command for the same service overlapped or followed it.
  */
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { directive } from '#src/cluster/ledger/directive-records.ts';
@@ -14,19 +14,19 @@ import type { Accuse } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 
 export interface DirectiveInvariants {
-  /** A command was given at that node; the returned function takes its result. */
+  /** Records a command on that node. Pass its result to the returned function. */
   asked(node: number, verb: ServiceVerb, service: string): (result: CommandResult) => void;
-  /** A restriction was set or lifted at that node; the returned function takes its result. */
+  /** Records that a restriction was set or lifted on that node. Pass the result to the returned function. */
   restricted(node: number, key: string, on: boolean): (result: CommandResult) => void;
-  /** An operator's `confirm-down` of `target` was answered with `result`. */
+  /** Records the result of an operator's `confirm-down` for `target`. */
   confirmed(node: number, target: number, result: CommandResult): void;
-  /** A ledger was lost: earlier directives may be lost with it. */
+  /** Records the loss of a ledger, which may take earlier directives with it. */
   ledgerLost(): void;
-  /** The restrictions are being lifted at the end of the run: an answer that is still to come may be overtaken by that. */
+  /** Records that the restrictions are being lifted at the end of the run, which may supersede pending results. */
   lifting(): void;
-  /** All nodes are in one view, and no restriction was lifted for that: all that were set must still stand. */
+  /** Verifies that all restrictions still exist, once all nodes are in one view without any having been lifted. */
   met(): void;
-  /** All nodes are back in one view: the last directive about each service must still stand. */
+  /** Verifies that the last directive for each service still applies, once all nodes are back in one view. */
   end(): void;
 }
 
@@ -38,7 +38,7 @@ export interface DirectiveInvariantsDeps {
 
 type Aspect = 'disabled' | 'frozen';
 
-interface Word {
+interface Command {
   readonly verb: ServiceVerb;
   readonly service: string;
   readonly asked: Millis;
@@ -48,7 +48,7 @@ interface Word {
   byAll: boolean;
 }
 
-const SAYS: Readonly<Partial<Record<ServiceVerb, { readonly aspect: Aspect; readonly is: boolean }>>> = {
+const EFFECTS: Readonly<Partial<Record<ServiceVerb, { readonly aspect: Aspect; readonly is: boolean }>>> = {
   disable: { aspect: 'disabled', is: true },
   enable: { aspect: 'disabled', is: false },
   freeze: { aspect: 'frozen', is: true },
@@ -65,79 +65,84 @@ export function createDirectiveInvariants({
   now,
   report,
 }: DirectiveInvariantsDeps): DirectiveInvariants {
-  let words: Word[] = [];
-  /** Last directive about each thing that can be restricted. `stands`: it restricts, and was answered with success. */
+  let commands: Command[] = [];
+  /** The last directive for each key. `stands` is true if it set a restriction and was acknowledged. */
   const directives = new Map<string, { stands: boolean }>();
 
   function read(host: SimHost): DurableState | undefined {
     return readLedger(host.disk);
   }
 
-  function disputed(word: Word, aspect: Aspect): boolean {
-    return words.some(
+  function disputed(command: Command, aspect: Aspect): boolean {
+    return commands.some(
       (other) =>
-        other !== word &&
-        other.service === word.service &&
+        other !== command &&
+        other.service === command.service &&
         TOUCHES[aspect].includes(other.verb) &&
-        other.answered >= word.asked,
+        other.answered >= command.asked,
     );
   }
 
-  /** How a node's stored ledger contradicts a command, in words; undefined when it does not. */
-  function against({ service }: Word, aspect: Aspect, is: boolean, state: DurableState): string | undefined {
+  /** Describes how a node's stored ledger contradicts a command, if it does. */
+  function contradiction(
+    { service }: Command,
+    aspect: Aspect,
+    is: boolean,
+    state: DurableState,
+  ): string | undefined {
     const entry = state.records.find(({ key }) => key === service)?.value as ServiceEntry | undefined;
-    const so = aspect === 'frozen' ? entry?.frozen === true : entry?.state === 'disabled';
-    if (so === is) return undefined;
-    return `has it ${entry === undefined ? 'unknown' : `${entry.state}${entry.frozen ? ', frozen' : ''}`}`;
+    const actual = aspect === 'frozen' ? entry?.frozen === true : entry?.state === 'disabled';
+    if (actual === is) return undefined;
+    return `records it as ${entry === undefined ? 'unknown' : `${entry.state}${entry.frozen ? ', frozen' : ''}`}`;
   }
 
-  /** Calls `look` for every member of that node's active view whose disk has that view, or a later one. */
-  function members(node: number, look: (host: SimHost, state: DurableState) => void): void {
+  /** Calls `visit` for every member of the node's active view that has stored that view or a newer one. */
+  function members(node: number, visit: (host: SimHost, state: DurableState) => void): void {
     const view = hosts.find(({ id }) => id === node)?.daemon?.activeView;
     for (const { id } of view?.members ?? []) {
       const host = hosts.find((one) => one.id === id);
       const state = host === undefined ? undefined : read(host);
       const stored = state?.view?.epoch;
       if (host === undefined || state === undefined || stored === undefined || view === undefined) continue;
-      if (compareEpochs(stored, view.epoch) >= 0) look(host, state);
+      if (compareEpochs(stored, view.epoch) >= 0) visit(host, state);
     }
   }
 
   return {
     asked(node, verb, service) {
-      const word: Word = { verb, service, asked: now(), answered: Infinity, done: false, byAll: false };
-      words.push(word);
+      const command: Command = { verb, service, asked: now(), answered: Infinity, done: false, byAll: false };
+      commands.push(command);
       return ({ code }) => {
-        word.answered = now();
-        const says = SAYS[verb];
-        if (code !== 'SUCCESS' || says === undefined) return;
-        word.done = true;
+        command.answered = now();
+        const effect = EFFECTS[verb];
+        if (code !== 'SUCCESS' || effect === undefined) return;
+        command.done = true;
         const view = hosts.find(({ id }) => id === node)?.daemon?.activeView;
-        word.byAll = view?.members.length === hosts.length;
-        if (disputed(word, says.aspect)) return;
+        command.byAll = view?.members.length === hosts.length;
+        if (disputed(command, effect.aspect)) return;
         members(node, (host, state) => {
-          const wrong = against(word, says.aspect, says.is, state);
+          const wrong = contradiction(command, effect.aspect, effect.is, state);
           if (wrong !== undefined)
             report(
               'S8',
-              `the ${verb} of ${service} was told to be done, but the disk of node ${host.id} ${wrong}`,
+              `the ${verb} of ${service} was acknowledged, but the disk of node ${host.id} ${wrong}`,
             );
         });
       };
     },
     restricted(node, key, on) {
-      const word = { stands: false };
-      directives.set(key, word);
+      const command = { stands: false };
+      directives.set(key, command);
       return ({ code }) => {
-        // Another directive about the same thing came meanwhile.
-        if (code !== 'SUCCESS' || directives.get(key) !== word) return;
-        word.stands = on;
+        // Skip a directive that has been superseded.
+        if (code !== 'SUCCESS' || directives.get(key) !== command) return;
+        command.stands = on;
         members(node, ({ id }, { records }) => {
           const stands = directive(toLedger(records), key) !== undefined;
           if (stands !== on)
             report(
               'S8',
-              `${key} ${on ? 'on' : 'off'} was told to be done, but not so on the disk of node ${id}`,
+              `${key} ${on ? 'on' : 'off'} was acknowledged but is not stored on the disk of node ${id}`,
             );
         });
       };
@@ -150,13 +155,13 @@ export function createDirectiveInvariants({
         if (standing !== 'fenced')
           report(
             'S8',
-            `node ${target} was told to count as down, but the disk of node ${id} has it as ${standing}`,
+            `confirm-down of node ${target} was acknowledged, but the disk of node ${id} records it as ${standing}`,
           );
       });
     },
     ledgerLost() {
-      words = words.filter(({ answered }) => answered === Infinity);
-      for (const word of directives.values()) word.stands = false;
+      commands = commands.filter(({ answered }) => answered === Infinity);
+      for (const command of directives.values()) command.stands = false;
     },
     lifting: () => directives.clear(),
     met() {
@@ -169,25 +174,33 @@ export function createDirectiveInvariants({
         if (forgetful !== undefined)
           report(
             'S8',
-            `${key} on was told to be done, but node ${forgetful.id} has it no more after all met`,
+            `${key} on was acknowledged, but node ${forgetful.id} no longer has it after all nodes rejoined`,
           );
       }
     },
     end() {
-      for (const word of words) {
-        const says = SAYS[word.verb];
-        // A restriction survives a merge; the end of one may have met a restriction of the other side.
-        if (!word.done || says === undefined || !(says.is || word.byAll) || disputed(word, says.aspect))
+      for (const command of commands) {
+        const effect = EFFECTS[command.verb];
+        // A restriction survives a merge, but lifting one may be overridden by the other partition's restriction.
+        if (
+          !command.done ||
+          effect === undefined ||
+          !(effect.is || command.byAll) ||
+          disputed(command, effect.aspect)
+        )
           continue;
         // Some services disable themselves when they fail.
-        if (word.verb === 'enable') continue;
+        if (command.verb === 'enable') continue;
         for (const host of hosts) {
           const state = read(host);
-          const wrong = state === undefined ? 'can not be read' : against(word, says.aspect, says.is, state);
+          const wrong =
+            state === undefined
+              ? 'has no readable ledger'
+              : contradiction(command, effect.aspect, effect.is, state);
           if (wrong !== undefined)
             report(
               'S8',
-              `the ${word.verb} of ${word.service} was told to be done, but at the end node ${host.id} ${wrong}`,
+              `the ${command.verb} of ${command.service} was acknowledged, but at the end node ${host.id} ${wrong}`,
             );
         }
       }

@@ -1,41 +1,40 @@
 /**
- * The disk of a simulated host. Writes take time; what was not on the disk when the power went is gone; a write that
- * was under way may or may not have happened. It can be slow, run full, fail, hang, tear and rot.
+ * The disk of a simulated host. Writes take time. A power loss discards unsynced data, and a write in progress may or
+ * may not complete. The disk can be slow, fill up, fail, hang, tear writes and corrupt data.
  */
 import type { DiskMode } from './action.ts';
 import type { Dice } from './random.ts';
 
 export interface Disk {
   readonly files: Map<string, Content>;
-  /** How writes go that begin from now on. /run is in memory and not concerned. */
+  /** The behavior of new writes. /run is in memory and is not affected. */
   writes: 'ok' | 'slow' | 'fail' | 'hang';
   /** Capacity in bytes; Infinity by default. */
   room: number;
-  /** The next loss of power leaves a part of a file that was just being written. */
+  /** Whether the next power loss leaves a partially written file. */
   tears: boolean;
-  /** Files that were torn, corrupted or wiped: what they lack is not held against the node. */
+  /** Files that were torn, corrupted or wiped. Data missing from them is not a violation. */
   readonly damaged: Set<string>;
-  /** Removes all files, and counts them as damaged. */
+  /** Removes all files and marks them as damaged. */
   wipe(): void;
-  /** Bytes that all files take. */
+  /** The total size of all files in bytes. */
   used(): number;
-  /** Makes the disk full: it keeps its files, but has no room for a byte more. */
+  /** Reduces the capacity to the current usage. */
   fill(): void;
-  /** Sets `writes` and `room`. Writes that hung are done when the disk hangs no more. True if anything changed. */
+  /** Sets `writes` and `room`, completing hung writes if the disk recovers. Returns true if anything changed. */
   become(mode: DiskMode): boolean;
-  /** Replaces a file, which is not damaged then. */
+  /** Replaces a file and clears its damaged mark. */
   put(path: string, data: Uint8Array): void;
-  /** Appends to a file. `sync`: all of its content then survives a loss of power. */
+  /** Appends to a file. With `sync`, its entire content survives a power loss. */
   extend(path: string, data: Uint8Array, sync: boolean): void;
-  /** Marks a write of that file as under way until its `end` is called: a loss of power may tear it. */
+  /** Marks a write as in progress until its `end` is called. A power loss may tear it. */
   begin(path: string, data: Uint8Array): Write;
-  /** Whether a write of that file is under way. */
   isWriting(path: string): boolean;
-  /** Calls `done` when the disk hangs no more. */
+  /** Calls `done` when the disk stops hanging. */
   afterHang(done: () => void): void;
-  /** Flips bits in that file; false when there is none. */
+  /** Flips bits in a file. Returns false if the file is missing or empty. */
   corrupt(path: string, dice: Dice): boolean;
-  /** Drops what was not synced. Calls `torn` with the path of a file that was torn. */
+  /** Discards unsynced data and calls `torn` with the path of each torn file. */
   powerLost(dice?: Dice, torn?: (path: string) => void): void;
 }
 
@@ -46,9 +45,9 @@ export interface Write {
 interface Content {
   /** Content as programs see it. */
   now: Uint8Array;
-  /** Content after a loss of power; undefined: the file is gone then. */
+  /** The content after a power loss, or undefined if the file would not exist. */
   safe: Uint8Array | undefined;
-  /** Buffer of a file that grows; it begins with `now`. */
+  /** The buffer of a growing file, of which `now` is a prefix. */
   readonly space?: Uint8Array;
 }
 
@@ -60,7 +59,7 @@ const FLIPPED_BITS = 3;
 export function createDisk(changes: () => void = () => {}): Disk {
   const files = new Map<string, Content>();
   const damaged = new Set<string>();
-  const underWay = new Set<{ readonly path: string; readonly data: Uint8Array }>();
+  const inProgress = new Set<{ readonly path: string; readonly data: Uint8Array }>();
   let hung: (() => void)[] = [];
   const used = (): number => {
     let sum = 0;
@@ -68,7 +67,7 @@ export function createDisk(changes: () => void = () => {}): Disk {
     return sum;
   };
 
-  function spoil(path: string, data: Uint8Array): void {
+  function damage(path: string, data: Uint8Array): void {
     files.set(path, { now: data, safe: data });
     damaged.add(path);
   }
@@ -111,29 +110,29 @@ export function createDisk(changes: () => void = () => {}): Disk {
         space = new Uint8Array(2 * length);
         space.set(held);
       }
-      // Content that was read before stays as it is: bytes are only added behind it.
+      // Appending in place is safe because earlier readers see only their own prefix.
       space.set(data, held.length);
       const now = space.subarray(0, length);
       files.set(path, { now, safe: sync ? now : before?.safe, space });
     },
     begin(path, data) {
       const write = { path, data };
-      underWay.add(write);
-      return { end: () => underWay.delete(write) };
+      inProgress.add(write);
+      return { end: () => inProgress.delete(write) };
     },
-    isWriting: (path) => [...underWay].some((write) => write.path === path),
+    isWriting: (path) => [...inProgress].some((write) => write.path === path),
     afterHang(done) {
       hung.push(done);
     },
     corrupt(path, dice) {
       const content = files.get(path)?.safe;
       if (content === undefined || content.length === 0) return false;
-      const rotten = Uint8Array.from(content);
+      const corrupted = Uint8Array.from(content);
       for (let bit = 0; bit < FLIPPED_BITS; bit++) {
-        const at = dice.below(rotten.length);
-        rotten[at] = (rotten[at] as number) ^ (1 << dice.below(8));
+        const at = dice.below(corrupted.length);
+        corrupted[at] = (corrupted[at] as number) ^ (1 << dice.below(8));
       }
-      spoil(path, rotten);
+      damage(path, corrupted);
       return true;
     },
     powerLost(dice, torn) {
@@ -142,12 +141,12 @@ export function createDisk(changes: () => void = () => {}): Disk {
         else if (now !== safe) files.set(path, { now: safe, safe });
       }
       hung = [];
-      for (const { path, data } of this.tears && dice !== undefined ? underWay : []) {
+      for (const { path, data } of this.tears && dice !== undefined ? inProgress : []) {
         this.tears = false;
-        spoil(path, data.slice(0, dice?.below(data.length)));
+        damage(path, data.slice(0, dice?.below(data.length)));
         torn?.(path);
       }
-      underWay.clear();
+      inProgress.clear();
     },
   };
 }

@@ -12,7 +12,7 @@ export interface Side {
   role: 'Primary' | 'Secondary';
   disk: Disk;
   frozen: boolean;
-  /** Whether two Primaries are allowed, as this side has it. */
+  /** Whether this side allows two Primaries. */
   twoPrimaries: boolean;
   /** This side does not try to connect until `adjust` or `connect` is run. */
   standAlone: boolean;
@@ -24,17 +24,17 @@ export interface Side {
   diverged: boolean;
   /** Acknowledged writes that this copy has. */
   data: number;
-  /** It has not been down since they were connected last, so it takes itself for up to date. */
+  /** This side has been up since the last connection, so it considers itself up to date. */
   stayedUp: boolean;
   /** `use-data` has accepted this copy. It becomes the current data as soon as it is used. */
   chosen: boolean;
 }
 
-/** What cluster.xml makes of a device. */
+/** How cluster.xml uses a device. */
 export interface DeviceUse {
-  /** Services that write it: that of its guest, or the instances of a shared one. */
+  /** The services that write to the device: its guest, or the instances of a shared service. */
   readonly services: readonly string[];
-  /** Whether its configuration lets both hosts be Primary for good. */
+  /** Whether the configuration lets both hosts be Primary permanently. */
   readonly shared: boolean;
 }
 
@@ -44,19 +44,19 @@ export interface Device extends DeviceUse {
   connected: boolean;
   /** Both sides report Connected, but have not compared their copies yet. */
   handshaking: boolean;
-  /** One of its hosts has booted: that connection is over, though the other has not noticed yet. */
+  /** One host has rebooted, so the connection is gone although the peer has not detected it yet. */
   broken: boolean;
-  /** Counts connections: what a handler says is about the one that was lost. */
+  /** Counts connections, because a handler's result applies only to the connection that was lost. */
   era: number;
   /** Writes that were acknowledged to the guest. */
   written: number;
   /** Percent of a resync in progress. */
   resync: number | undefined;
-  /** One went on because a fence device lied: what comes of that is excused until both are connected, and the device lies no more. */
+  /** One side continued after a false fence result. Violations are excused until reconnection with a working device. */
   excused: boolean;
   /** An operator has chosen a copy since the last connection, so a split brain is expected. */
   decided: boolean;
-  /** When the cable or the peer was lost, or came back, without DRBD having noticed; undefined when nothing changed. */
+  /** When DRBD will detect a pending change in connectivity, if there is one. */
   noticesAt: Millis | undefined;
 }
 

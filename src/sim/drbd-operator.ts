@@ -5,7 +5,7 @@ import { applyChoice, type Device, isSplit } from './drbd-device.ts';
 import { drbdadm } from './drbd-tools.ts';
 import type { World } from './world-type.ts';
 
-/** Runs `picket drbd use-data` like the command line does: first as a dry run. True if there may be anything to decide. */
+/** Runs `picket drbd use-data` as the CLI does, with a dry run first. Returns true if a decision may be needed. */
 export function useData(world: World, node: number, resource: string): boolean {
   const { daemon, name } = world.host(node);
   const device = world.drbd.devices.find((one) => one.name === resource);
@@ -32,7 +32,7 @@ export function resolveSplitBrains(world: World, node: number): boolean {
     const warning = conditions.find(
       (one) => hasCode(one, 'drbd.split-brain') && one.resource === device.name,
     );
-    // After a fence device has lied, Picket cannot know which copies were written.
+    // After a false fence result, Picket cannot determine which copies were written.
     if (!device.excused && warning === undefined) continue;
     const proposed = warning?.steps ?? [];
     void run(world, device, proposed.length > 0 && !device.excused ? proposed : ownSteps(world, device));
@@ -56,7 +56,7 @@ function ownSteps(world: World, device: Device): readonly Step[] {
 async function run(world: World, device: Device, steps: readonly Step[]): Promise<void> {
   for (const { command, on } of steps) {
     const host = world.hosts.find(({ name }) => name === on);
-    if (host === undefined) throw new Error(`no node is named for ${command.join(' ')}`);
+    if (host === undefined) throw new Error(`no node specified for ${command.join(' ')}`);
     if (command.includes('--discard-my-data')) applyChoice(device, world.drbd.side(device, 3 - host.id));
     await drbdadm(world.drbd, host.id, device, command.slice(1));
   }

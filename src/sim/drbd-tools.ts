@@ -1,4 +1,4 @@
-/** `drbdadm` and `drbdsetup` of a simulated host, in the words and with the exit codes of DRBD 8.4. */
+/** Simulates `drbdadm` and `drbdsetup` with the messages and exit codes of DRBD 8.4. */
 import type { DrbdWorld } from './drbd.ts';
 import type { Device } from './drbd-device.ts';
 import type { Program, Run } from './processes.ts';
@@ -57,7 +57,7 @@ interface Refusal {
   readonly words: string;
 }
 
-/** Carries a command out; resolves with the refusal of the tools or the kernel, if any. */
+/** Executes a command and resolves with the error from the tools or the kernel, if any. */
 export async function drbdadm(
   world: DrbdWorld,
   node: number,
@@ -66,7 +66,7 @@ export async function drbdadm(
 ): Promise<Refusal | undefined> {
   const mine = world.side(device, node);
   const peer = world.side(device, 3 - node);
-  /** A connected peer takes the option over. */
+  /** A connected peer adopts the option. */
   const allow = (allowed: boolean): Refusal | undefined => {
     const bothPrimary = device.connected && mine.role === 'Primary' && peer.role === 'Primary';
     if (bothPrimary && !allowed && mine.twoPrimaries) return { code: 10, words: BOTH };
@@ -120,14 +120,14 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
     return refused('(-2) Need access to UpToDate data');
   if (!isAlone && peer.role === 'Primary' && !(mine.twoPrimaries && peer.twoPrimaries))
     return refused('(-1) Multiple primaries not allowed by config');
-  // A peer whose copy is outdated already does not matter.
+  // A peer whose copy is already outdated does not matter.
   if (isAlone && !mine.peerOutdated) {
     const isOff = await world.ask(device, node);
     if (isOff) {
       mine.peerOutdated = true;
       mine.disk = 'UpToDate';
     }
-    // A loss that this very attempt has found fails it, whatever the handler said.
+    // If this attempt itself detected the lost connection, it fails regardless of the handler's result.
     if (!isOff || wasConnected) return refused('(-7) Refusing to be Primary while peer is not outdated');
   }
   mine.role = 'Primary';
@@ -135,8 +135,8 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
   return undefined;
 }
 
-function refused(words: string): Refusal {
-  return { code: REFUSED, words: `0: State change failed: ${words}` };
+function refused(message: string): Refusal {
+  return { code: REFUSED, words: `0: State change failed: ${message}` };
 }
 
 const HELD = refused('(-12) Device is held open by someone');
@@ -155,6 +155,6 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   if (!device.connected) return [`${head}  peer connection:Connecting\n`];
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
   const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;
-  const far = device.resync === undefined ? '' : ` done:${device.resync.toFixed(2)}`;
-  return [`${head}  peer role:${peer.role}\n    ${sync} peer-disk:${peer.disk}${far}\n`];
+  const progress = device.resync === undefined ? '' : ` done:${device.resync.toFixed(2)}`;
+  return [`${head}  peer role:${peer.role}\n    ${sync} peer-disk:${peer.disk}${progress}\n`];
 }

@@ -1,7 +1,7 @@
 /**
- * DRBD on the first two hosts of a simulated world, as the kernel behaves, and which copy has which data: S5 and S6 are
- * checked against that. A Primary that loses its peer writes nothing until the handler says that the peer is off; a host
- * that boots alone does not know whether its copy is the last one.
+ * Simulates kernel DRBD on the first two hosts and tracks which copy has which data, for checking S5 and S6. A Primary
+ * that loses its peer suspends writes until the handler confirms that the peer is off. A host that boots alone cannot
+ * determine whether its copy is current.
  */
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
@@ -29,7 +29,7 @@ export interface DrbdParts {
   readonly reaches: () => boolean;
   /** Whether the service's guest executes on the node. */
   readonly isActive: (service: string, node: number) => boolean;
-  /** A fence device has lied: then both may have gone on. */
+  /** Whether a fence device has reported a false result, so that both sides may have continued. */
   readonly excused: () => boolean;
   readonly report: Accuse;
 }
@@ -37,36 +37,36 @@ export interface DrbdParts {
 export interface DrbdWorld {
   readonly devices: readonly Device[];
   side(device: Device, node: number): Side;
-  /** Calls the handler as the kernel does; true when the peer is off. */
+  /** Calls the fence-peer handler as the kernel does. Resolves with true if the peer is off. */
   ask(device: Device, node: number): Promise<boolean>;
-  /** Has the node ping its peer, as before a promotion; false when that is gone. */
+  /** Pings the peer, as DRBD does before a promotion. Returns false if it is unreachable. */
   ping(device: Device): boolean;
   /** Whether a guest that executes on the node uses the device. */
   isUsed(device: Device, node: number): boolean;
   /** The node continues without its peer, and starts a new data generation. */
   goOn(device: Device, node: number): void;
-  /** The same, as it was told that its peer is off: that is checked. */
+  /** Like `goOn`, but also verifies the claim that the peer is off. */
   resume(device: Device, node: number): void;
-  /** The node takes its side down, and tells a peer that it reaches. */
+  /** Takes the node's side down and notifies the peer if it is reachable. */
   down(device: Device, node: number): void;
   /** The node drops its connection and does not retry. */
   disconnect(device: Device, node: number): void;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
-  /** Somebody makes the service's disks Secondary there, by hand. */
+  /** Demotes the service's disks on that node, as an operator would manually. */
   demote(service: string, node: number): void;
-  /** Whether a disk of the service is Primary on the node: its start has begun. */
+  /** Whether a disk of the service is Primary on the node, which means that its start has begun. */
   isInUse(service: string, node: number): boolean;
   /** `line` is called after each change that the host's kernel reports. */
   listen(node: number, line: (text: string) => void): Cancel;
   changed(): void;
   powerLost(node: number): void;
-  /** What is left of a migration or a fault though everything was repaired; undefined when nothing is. */
+  /** Describes any leftover from a migration or fault after everything has been repaired. */
   wrong(): string | undefined;
 }
 
 const TICK_MS: Millis = 100;
-/** Until DRBD notices that its peer is gone, while it writes, or with nothing but its pings; and that it is back. */
+/** The time for DRBD to detect a lost peer during writes, a lost peer when idle, and a returning peer. */
 const LOSS: readonly [Millis, Millis] = [500, 4_000];
 const QUIET_LOSS: readonly [Millis, Millis] = [7_000, 20_000];
 const CONNECT: readonly [Millis, Millis] = [300, 3_000];
@@ -75,7 +75,7 @@ const RESYNC_STEP = 2;
 const HANDLER_MS: Millis = 60_000;
 const ASK_AGAIN_MS: Millis = 250;
 
-/** `devices`: by resource. */
+/** `devices` is keyed by resource name. */
 export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, DeviceUse>): DrbdWorld {
   const { timeline, dice } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
@@ -99,38 +99,38 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     const { name, era } = device;
     const peer = host(3 - node);
     const end = timeline.now + HANDLER_MS;
-    if (isKnownOff(node, name, peer.name)) return judge(device, node, peer);
+    if (isKnownOff(node, name, peer.name)) return verifyPeerOff(device, node, peer);
     const mine = host(node).losses;
     while (timeline.now < end && host(node).losses === mine) {
       const { daemon } = host(node);
       const call = { resource: name, names: [peer.name], address: '', patience: end - timeline.now };
       const { promise: gone, resolve } = Promise.withResolvers<undefined>();
-      const look = (): void => {
+      const checkDaemon = (): void => {
         if (daemon === undefined || host(node).daemon !== daemon) resolve(undefined);
-        else timeline.after(ASK_AGAIN_MS, look);
+        else timeline.after(ASK_AGAIN_MS, checkDaemon);
       };
-      timeline.after(ASK_AGAIN_MS, look);
+      timeline.after(ASK_AGAIN_MS, checkDaemon);
       const answer =
         daemon === undefined ? await gone : await Promise.race([daemon.drbd.fencePeer(call), gone]);
       if (answer === undefined) continue;
       const isOff = answer.outcome === 'fenced' && device.era === era && !device.connected;
-      return isOff && judge(device, node, peer);
+      return isOff && verifyPeerOff(device, node, peer);
     }
     leaveNote(node, name, peer.name);
     return false;
   }
 
-  /** The peer counts as off. What was connected last must really have lost its power since, or gone down. */
-  function judge(device: Device, node: number, peer: SimHost): true {
+  /** Verifies that a peer reported as off has really lost power or gone down since the last connection. */
+  function verifyPeerOff(device: Device, node: number, peer: SimHost): true {
     if (side(device, peer.id).stayedUp && !parts.excused() && !device.excused)
       parts.report(
         'S6',
-        `${device.name} on node ${node} may go on alone, and its peer has been on all the time`,
+        `${device.name} on node ${node} was allowed to continue alone, but its peer never went down`,
       );
     return true;
   }
 
-  /** The handler's shell reads first what picketd has told in advance. */
+  /** The handler script first reads the answer that picketd has prepared in advance. */
   function isKnownOff(node: number, name: string, peer: string): boolean {
     const file = host(node).disk.files.get(`/run/picket/drbd-off-${name}`);
     const [until = '0', ...off] = new TextDecoder().decode(file?.now).trim().split(' ');
@@ -143,7 +143,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     host(node).disk.extend(`/run/picket/drbd-call-${resource}.json`, note, false);
   }
 
-  function goOn(device: Device, one: Side): void {
+  function continueAlone(device: Device, one: Side): void {
     device.excused ||= parts.excused();
     one.frozen = false;
     one.diverged = true;
@@ -163,14 +163,14 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       if (!one.up || one.role !== 'Primary') continue;
       // The peer was still being resynced, so it cannot take over and DRBD does not call the handler.
       if (one.peerOutdated) {
-        goOn(device, one);
+        continueAlone(device, one);
         continue;
       }
       one.frozen = true;
       void ask(device, node).then((isOff) => {
         if (isOff && one.frozen) {
           one.peerOutdated = true;
-          goOn(device, one);
+          continueAlone(device, one);
         }
         changed();
       });
@@ -178,7 +178,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   }
 
   /** A graceful disconnect. If one side is Primary, the other side becomes Outdated, and both record that. */
-  function part(device: Device, node: number): void {
+  function disconnectGracefully(device: Device, node: number): void {
     const [mine, peer] = [side(device, node), side(device, 3 - node)];
     if (!device.connected || device.broken || !peer.up || !parts.reaches()) return;
     unlink(device);
@@ -186,7 +186,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     if (primary.role !== 'Primary' || primary.disk !== 'UpToDate') return;
     if (other.disk === 'UpToDate') other.disk = 'Outdated';
     primary.peerOutdated = true;
-    goOn(device, primary);
+    continueAlone(device, primary);
   }
 
   function vanish(device: Device, one: Side): void {
@@ -194,10 +194,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     detach(one);
   }
 
-  function meet(device: Device): void {
+  function handshake(device: Device): void {
     const { name, sides } = device;
     if (isSplit(device) && !device.excused && !device.decided)
-      parts.report('S6', `both copies of ${name} went on alone: the writes of one are lost`);
+      parts.report('S6', `both copies of ${name} continued alone, so the writes to one are lost`);
     const target = syncTarget(device);
     device.era += 1;
     for (const each of sides) each.discardMine = false;
@@ -206,10 +206,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       return;
     }
     const kept = Math.max(...sides.map((each) => (each === target ? 0 : each.data)));
-    // Two guests have written, so what one of them wrote last is gone.
+    // Two guests have written, so the latest writes of one are lost.
     if (device.excused) device.written = kept;
     else if (kept < device.written && !parts.excused())
-      parts.report('S6', `the current data of ${name} is overwritten with an old copy`);
+      parts.report('S6', `the current data of ${name} was overwritten with a stale copy`);
     device.excused = parts.excused();
     device.decided = false;
     device.connected = true;
@@ -246,8 +246,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       if (one.role !== 'Primary' && !isExcused)
         parts.report('S5', `${service} runs on node ${node}, where ${device.name} is ${one.role}`);
       if (one.data < device.written && one.disk !== 'Inconsistent' && !isExcused)
-        parts.report('S6', `${service} runs on node ${node} with an old copy of ${device.name}`);
-      // Without the peer's answer nothing is acknowledged.
+        parts.report('S6', `${service} is running on node ${node} with a stale copy of ${device.name}`);
+      // Writes are not acknowledged without a reply from the peer.
       if (one.frozen || (device.connected && !reaches)) continue;
       device.written += 1;
       one.data = device.written;
@@ -275,7 +275,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       device.handshaking = reaches && !device.handshaking && parts.handshakeMs > 0;
       device.noticesAt = device.handshaking ? timeline.now + parts.handshakeMs : undefined;
       if (!reaches) lose(device);
-      else if (!device.handshaking) meet(device);
+      else if (!device.handshaking) handshake(device);
       changed();
     }
     timeline.after(TICK_MS, tick);
@@ -293,18 +293,18 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       return false;
     },
     isUsed: (device, node) => writer(device, node) !== undefined,
-    goOn: (device, node) => goOn(device, side(device, node)),
+    goOn: (device, node) => continueAlone(device, side(device, node)),
     resume(device, node) {
-      judge(device, node, host(3 - node));
-      goOn(device, side(device, node));
+      verifyPeerOff(device, node, host(3 - node));
+      continueAlone(device, side(device, node));
     },
     down(device, node) {
       side(device, node).role = 'Secondary';
-      part(device, node);
+      disconnectGracefully(device, node);
       vanish(device, side(device, node));
     },
     disconnect(device, node) {
-      part(device, node);
+      disconnectGracefully(device, node);
       if (device.connected) lose(device);
       side(device, node).standAlone = true;
     },

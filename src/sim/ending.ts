@@ -1,7 +1,7 @@
 /**
- * The end of a run, and L1: everything is repaired, and within a bounded time all nodes must be in one view and every
- * enabled service that has an eligible node must run exactly once, without an operator. Services that need one (S7) are
- * cleaned up by one afterwards. An operator also resolves each DRBD split brain that status reports.
+ * Ends a run and checks L1. After all faults are repaired, all nodes must be in one view within a bounded time, and
+ * every enabled service with an eligible node must run exactly once without operator help. An operator then cleans up
+ * the services that require it (S7), and resolves each DRBD split brain that status reports.
  */
 
 import type { CommandResult, RestrictCommand, ServiceVerb } from '#src/api/types/commands.ts';
@@ -24,18 +24,18 @@ import { readLedger } from './ledger-file.ts';
 import { FAIR, MOST_DELAY_MS, WHOLE_MTU } from './network.ts';
 import type { World } from './world-type.ts';
 
-const LOOK_MS = 1_000;
-/** The longest deadline of an agent of this world; two may follow each other. */
+const POLL_MS = 1_000;
+/** The longest timeout of a simulated agent. Two may occur in sequence. */
 const AGENT_MS = 20_000;
-/** A fence that failed again and again is tried again after this time at the latest. */
+/** The maximum retry interval for a fence that keeps failing. */
 const FENCE_PAUSE_MS = 60_000;
-/** A host that is off or has no daemon for so long after the repair is started by hand: it was switched off or left. */
-const PATIENCE_MS = 20_000;
+/** A host that is still off or without a daemon this long after the repair is started manually. */
+const MANUAL_START_MS = 20_000;
 
 /**
- * Longest time from the repair to one view with everything running: a boot, initdead, ten deadtimes for verdicts and
- * views that fail, a restart hold, a fence that was waiting, a watchdog that has to bite, and two agents in a row that
- * hang until their deadlines.
+ * The maximum time from the repair until all services run in one view. It allows for a boot, initdead, ten deadtimes
+ * for failure detection and failed views, a restart hold, a pending fence, a watchdog reset, and two consecutive agents
+ * that hang until they time out.
  */
 function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
   const selfFence =
@@ -51,7 +51,7 @@ function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
   );
 }
 
-/** Repairs everything, and boots hosts that are off. A host whose device lied undetectably is switched off first. */
+/** Repairs all faults and boots hosts that are off. A host with an undetected false fence is powered off first. */
 export function repair(world: World, invariants: Invariants): void {
   const { network, power, services, config } = world;
   network.heal();
@@ -71,25 +71,27 @@ export function repair(world: World, invariants: Invariants): void {
     host.copyKey();
     if (invariants.excused.has(host.id)) host.powerOff();
   }
-  lendToAll(world);
+  startHosts(world);
 }
 
-/** Lets time pass until all are in one view; false when they are not in time, or an operator had to let a node in. */
+/** Runs until all nodes are in one view. Resolves with false on timeout or if an operator had to admit a node. */
 export async function meet(world: World): Promise<boolean> {
   let helped = false;
   const help = (): void => {
-    helped = letIn(world) || helped;
+    helped = admitExcluded(world) || helped;
   };
-  const apart = await waitFor(world, bound(world.config), () => whoIsApart(world), help);
+  const apart = await waitFor(world, bound(world.config), () => findOutsider(world), help);
   return apart === undefined && !helped;
 }
 
-/** Waits until L1 holds; reports when it does not in time. Resolves with how many services an operator had to free. */
+/** Waits until L1 holds, or reports a violation. Resolves with the number of services cleaned up by an operator. */
 export async function settle(world: World, invariants: Invariants, command: GiveCommand): Promise<number> {
-  const wrong = await waitFor(world, bound(world.config), () => whatIsWrong(world, 'L1'));
+  const wrong = await waitFor(world, bound(world.config), () => clusterProblem(world, 'L1'));
   if (wrong !== undefined && world.config.services.some(({ id }) => isPassedOver(world, id))) {
-    // A node on which a service failed to start is tried again after pauses of minutes.
-    const later = await waitFor(world, FAILURE_TIMEOUT + bound(world.config), () => whatIsWrong(world, 'L1'));
+    // A node on which a service failed to start is retried only after several minutes.
+    const later = await waitFor(world, FAILURE_TIMEOUT + bound(world.config), () =>
+      clusterProblem(world, 'L1'),
+    );
     if (later !== undefined) invariants.report('L1', later);
   } else if (wrong !== undefined) invariants.report('L1', wrong);
   const stuck = world.config.services.filter(({ id }) =>
@@ -97,30 +99,35 @@ export async function settle(world: World, invariants: Invariants, command: Give
   );
   if (stuck.length === 0) return 0;
   for (const { id } of stuck) {
-    for (const verb of ['thaw', 'disable', 'enable'] as const) await insist(world, command, verb, id);
+    for (const verb of ['thaw', 'disable', 'enable'] as const) await retryCommand(world, command, verb, id);
   }
-  const after = await waitFor(world, bound(world.config), () => whatIsWrong(world, 'freed'));
-  if (after !== undefined) invariants.report('L1', `after an operator has cleaned up: ${after}`);
+  const after = await waitFor(world, bound(world.config), () => clusterProblem(world, 'freed'));
+  if (after !== undefined) invariants.report('L1', `after operator cleanup: ${after}`);
   return stuck.length;
 }
 
-/** Gives an operator's command to a node; false when none takes it. Before `disable` a failed stop is done by hand. */
+/** Sends an operator command, or returns false if no node accepts it. `disable` first stops the service manually. */
 type GiveCommand = (verb: ServiceVerb, service: string, answered: (result: CommandResult) => void) => boolean;
 
-/** Answers of a daemon that can't carry out the command yet. */
-const NOT_NOW: ReadonlySet<string> = new Set(['AGAIN', 'QUORUM', 'FROZEN']);
+/** Result codes from a daemon that cannot execute the command yet. */
+const RETRYABLE: ReadonlySet<string> = new Set(['AGAIN', 'QUORUM', 'FROZEN']);
 
-/** Gives a command and waits for the answer; tries again where that may help. */
-async function insist(world: World, command: GiveCommand, verb: ServiceVerb, service: string): Promise<void> {
+/** Sends a command and waits for the result, retrying after temporary errors. */
+async function retryCommand(
+  world: World,
+  command: GiveCommand,
+  verb: ServiceVerb,
+  service: string,
+): Promise<void> {
   const end = world.now + bound(world.config);
   let again = true;
   while (again && world.now < end) {
     const answers: CommandResult[] = [];
     const asked = command(verb, service, (result) => answers.push(result));
     liftDirectives(world);
-    do await world.run(LOOK_MS);
+    do await world.run(POLL_MS);
     while (asked && answers.length === 0 && world.now < end);
-    again = !asked || NOT_NOW.has(answers[0]?.code ?? '');
+    again = !asked || RETRYABLE.has(answers[0]?.code ?? '');
   }
 }
 
@@ -129,22 +136,23 @@ const NEEDS_OPERATOR: ReadonlySet<string> = new Set(['failed', 'error']);
 async function waitFor(
   world: World,
   longest: Millis,
-  look: () => string | undefined,
-  meanwhile: () => void = () => {
+  findProblem: () => string | undefined,
+  intervene: () => void = () => {
     liftDirectives(world);
     resolveSplitBrains(world, 1);
   },
 ): Promise<string | undefined> {
   const end = world.now + longest;
   for (;;) {
-    const wrong = look();
+    const wrong = findProblem();
     if (wrong === undefined || world.now >= end) return wrong;
-    meanwhile();
-    await world.run(LOOK_MS);
+    intervene();
+    await world.run(POLL_MS);
     for (const host of world.hosts) {
       const missing = !host.powered || !host.hasDaemon;
       const since = Math.max(host.lastLife, end - longest);
-      if (missing && world.now - since > PATIENCE_MS && !isWoken(world, host.id)) lend(world, host.id);
+      if (missing && world.now - since > MANUAL_START_MS && !isWoken(world, host.id))
+        startHost(world, host.id);
     }
   }
 }
@@ -163,7 +171,7 @@ function isPassedOver(world: World, service: string): boolean {
   return (entryOf(world, service)?.failedOn.length ?? 0) > 0;
 }
 
-function whoIsApart({ hosts }: World): string | undefined {
+function findOutsider({ hosts }: World): string | undefined {
   const views = hosts.map(({ daemon }) => daemon?.status().view ?? undefined);
   return hosts.find((_, at) => {
     const view = views[at];
@@ -171,7 +179,7 @@ function whoIsApart({ hosts }: World): string | undefined {
   })?.name;
 }
 
-function whatIsWrong(world: World, phase: 'L1' | 'freed'): string | undefined {
+function clusterProblem(world: World, phase: 'L1' | 'freed'): string | undefined {
   const { hosts } = world;
   const statuses = hosts.map(({ daemon }) => daemon?.status());
   const [first] = statuses;
@@ -181,30 +189,30 @@ function whatIsWrong(world: World, phase: 'L1' | 'freed'): string | undefined {
     if (status === undefined) return `${name} has no daemon`;
     if (status.view?.members.length !== hosts.length)
       return `${name} is in ${status.view === null ? 'no view' : `a view of ${status.view.members.join(', ')}`}`;
-    if (status.view.epoch !== first.view?.epoch) return `${name} is in another view than ${first.node}`;
+    if (status.view.epoch !== first.view?.epoch) return `${name} and ${first.node} are in different views`;
     for (const [at, { id, state, owner }] of status.services.entries()) {
       const other = first.services[at];
       if (state !== other?.state || owner !== other.owner)
-        return `${name} has ${id} ${state} on ${owner}, ${first.node} has it ${other?.state} on ${other?.owner}`;
+        return `${name} reports ${id} as ${state} on ${owner}, but ${first.node} reports ${other?.state} on ${other?.owner}`;
     }
   }
   for (const service of first.services) {
-    const words = wrongWith(world, service, phase);
-    if (words !== undefined) return words;
+    const problem = serviceProblem(world, service, phase);
+    if (problem !== undefined) return problem;
   }
   const disks = world.drbd.wrong() ?? world.locks.wrong();
   if (disks !== undefined) return disks;
   const rebooting = first.nodes.find(({ reboot }) => reboot?.failed === null);
-  return rebooting && `${rebooting.name} is still to reboot`;
+  return rebooting && `${rebooting.name} still has a pending reboot`;
 }
 
-function wrongWith(
+function serviceProblem(
   world: World,
   { id, state, owner, frozen }: ServiceStatus,
   phase: 'L1' | 'freed',
 ): string | undefined {
   const runs = world.where(id).map((node) => world.host(node).name);
-  const shown = `${id} is ${state} on ${owner}, it runs on ${runs.join(', ') || 'no node'}`;
+  const shown = `${id} is ${state} on ${owner} and is actually running on ${runs.join(', ') || 'no node'}`;
   if (frozen || (NEEDS_OPERATOR.has(state) && phase === 'L1')) return undefined;
   if (state === 'disabled') return runs.length === 0 ? undefined : shown;
   if (state === 'started' && runs.length === 1 && runs[0] === owner) return undefined;
@@ -216,7 +224,7 @@ function wrongWith(
   return shown;
 }
 
-/** The service does not run because of its relations to others, and the status says so. */
+/** Whether the service's relations prevent it from running, and status reports that. */
 function isKeptOff(world: World, id: string): boolean {
   const { config } = world;
   const service = config.services.find((one) => one.id === id);
@@ -233,7 +241,7 @@ function isReported({ hosts }: World, service: string, ...codes: readonly Code[]
   return conditions.some((one) => one.service === service && hasCode(one, ...codes));
 }
 
-/** The service has to stop, but waits for a service that is frozen or has to be cleaned up, and the status says so. */
+/** Whether the service's stop is blocked by a frozen or failed dependent, and status reports that. */
 function waitsForOperator(world: World, id: string, phase: 'L1' | 'freed'): boolean {
   const own = entryOf(world, id);
   const nodes = own === undefined ? [] : mayRunOn(own);
@@ -245,48 +253,48 @@ function waitsForOperator(world: World, id: string, phase: 'L1' | 'freed'): bool
   return isBlocked && isReported(world, id, 'service.stop-delayed');
 }
 
-/** The failover domain of the service is restricted, and empty. */
+/** Whether the service's failover domain is restricted and empty. */
 function hasNoNode({ config }: World, service: string): boolean {
   const name = config.services.find(({ id }) => id === service)?.domain;
   const domain = config.domains.find((one) => one.name === name);
   return domain?.restricted === true && domain.members.length === 0;
 }
 
-// * Starts hosts that are off, or have no daemon, after everything was repaired: somebody presses the button. Of two nodes
-// the one that is up starts the other by itself, by the fence device, when it knows it as a member or lost (L1).
+// After the repair, an operator starts hosts that are off or have no daemon. In a two-node cluster, the running node
+// powers on its peer automatically through the fence device if the peer is recorded as a member or as lost (L1).
 
-function lend(world: World, node: number): void {
+function startHost(world: World, node: number): void {
   const host = world.host(node);
   if (host.powered) host.startDaemon();
   else host.powerOn();
 }
 
-/** Starts hosts after the repair: all that need it, or one of two that are both off if it will wake the other. */
-function lendToAll(world: World): void {
+/** Starts all hosts after the repair. If both of two hosts are off and one will wake its peer, starts only that one. */
+function startHosts(world: World): void {
   const { hosts, seed } = world;
   const first = hosts[seed % hosts.length];
   const isForOne = hosts.length === 2 && hosts.every(({ powered }) => !powered);
   for (const { id } of hosts) {
     const other = hosts.find((host) => host.id !== id)?.id ?? id;
-    if (!isForOne || id === first?.id || !wouldWake(world, other, id)) lend(world, id);
+    if (!isForOne || id === first?.id || !wouldWake(world, other, id)) startHost(world, id);
   }
 }
 
-/** `other` is off, and the second node will switch it on. */
+/** Whether `other` is off and its peer will power it on. */
 function isWoken(world: World, other: number): boolean {
   const [node] = world.hosts.filter(({ id }) => id !== other);
   if (node === undefined || world.hosts.length !== 2 || world.host(other).powered) return false;
-  // A node that has a view, as it may with a witness, needs nobody.
+  // A node that has a view, as it may with a witness, does not need its peer.
   const waits = node.daemon?.activeView === undefined;
   return node.powered && waits && wouldWake(world, node.id, other);
 }
 
-/** Whether `node` would switch `other` on, by its stored ledger and the devices in cluster.xml. */
+/** Whether `node` would power on `other`, according to its stored ledger and the devices in cluster.xml. */
 function wouldWake({ config, host }: World, node: number, other: number): boolean {
   const state = readLedger(host(node).disk);
   if (state === undefined) return false;
   const ledger = toLedger(state.records);
-  // A node that was shut down before the others wakes nobody.
+  // A node that was shut down before its peer does not wake it.
   if (nodeRecord(ledger, node).standing === 'left' && directive(ledger, rebootKey(node)) === undefined)
     return false;
   const { standing } = nodeRecord(ledger, other);
@@ -301,13 +309,12 @@ function wouldWake({ config, host }: World, node: number, other: number): boolea
   return hasDevice && (standing === 'member' || standing === 'lost');
 }
 
-// * The operator at the end of a run: he lifts all restrictions, and lets in nodes that stay out after a fence loop, so
-// that everything can run. A node that stays out although the devices were used less often than the limit of the loop
-// gets no help: L1 reports then.
+// At the end of a run, the operator lifts all restrictions and admits nodes that were excluded after a fence loop, so
+// that all services can run. A node that is excluded without exceeding the loop limit gets no help, which violates L1.
 
 /**
- * Gives the commands once more as long as a restriction stands. A standby until a reboot has to end by itself; a reset may wait for
- * what can't go anywhere else, and is not needed any more after the repair.
+ * Repeats the commands as long as any restriction remains. A standby for a reboot must end automatically. A pending
+ * reset is canceled, because it may be waiting for a service that cannot move and is not needed after the repair.
  */
 function liftDirectives(world: World): void {
   const [host] = world.hosts;
@@ -317,7 +324,7 @@ function liftDirectives(world: World): void {
   if (commands.length > 0) world.lifting();
   for (const command of commands) void daemon?.restrict(command);
   if (status !== undefined) fenceWithdrawn(world, status);
-  letIn(world);
+  admitExcluded(world);
 }
 
 /** After its reset was canceled, a withdrawn node blocks a file system on older kernels until an operator fences it. */
@@ -343,21 +350,21 @@ function standing({ locked, maintenance, nodes }: StatusDocument): readonly Rest
   ];
 }
 
-/** Lets in nodes that stay out after a real fence loop; true if there was one. */
-function letIn({ hosts, power, config }: World): boolean {
-  let said = false;
+/** Admits nodes that were excluded after a real fence loop. Returns true if there were any. */
+function admitExcluded({ hosts, power, config }: World): boolean {
+  let admitted = false;
   for (const { still, daemon } of hosts) {
     if (still || daemon === undefined) continue;
     for (const wait of daemon.status().conditions ?? []) {
       const { node, nodes: [other] = [] } = wait;
       if (!hasCode(wait, 'fence.loop') || node === undefined) continue;
-      const shots = power.shots.filter(
+      const powerOffs = power.shots.filter(
         (shot) => /^(off|reboot) /.test(shot) && [node, other].some((name) => shot.endsWith(` ${name}`)),
       );
-      if (shots.length <= loopLimit(config)) continue;
-      said = true;
+      if (powerOffs.length <= loopLimit(config)) continue;
+      admitted = true;
       void daemon.restrict({ verb: 'online', node });
     }
   }
-  return said;
+  return admitted;
 }

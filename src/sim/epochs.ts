@@ -1,7 +1,7 @@
-/** Comparison and text of epochs for the invariants. Not the daemon's comparison, so that a mistake in it shows. */
+/** Compares and formats epochs for the invariants, independently of the daemon so that its bugs are detected. */
 import type { Epoch } from '#src/membership/types.ts';
 
-/** Orders by number, proposer, boot id, count: which boot id is higher means nothing, but it is the same everywhere. */
+/** Orders by number, proposer, boot ID and count. The order of boot IDs is arbitrary but consistent. */
 export function compareEpochs(a: Epoch, b: Epoch): number {
   const boots =
     a.incarnation.boot < b.incarnation.boot ? -1 : Number(a.incarnation.boot > b.incarnation.boot);

@@ -1,6 +1,6 @@
 /**
  * Decides when a false "off" from a fence device excuses S1 and S2: only if the node that read it had no way to notice.
- * That node must not have been able to ping the host or hear its heartbeats, nor have seen the device restart.
+ * That node must not have been able to ping the host, receive its heartbeats, or see the device restart.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -12,7 +12,7 @@ import type { Network, Place } from './network.ts';
 export interface FalseReadings {
   /** The node's device may report a false "off" from now on. */
   watch(target: number): void;
-  /** A datagram leaves that node. */
+  /** Records a datagram sent by that node. */
   sent(from: number, to: Place): void;
   /** An agent on `by` has read "off" although the target has power. `isFence`: it follows a power-off command. */
   read(by: number, target: number, isFence: boolean): void;
@@ -35,7 +35,7 @@ interface Reading {
 }
 
 const SAMPLE_EVERY: Millis = 100;
-/** A host that is hidden this close to a reading, before or after it, looks like one that has just lost power. */
+/** A host that is unreachable this close to a reading, before or after, appears to have just lost power. */
 const CLOSE: Millis = 1_500;
 
 /** Whether a ping from `by` to the target's address on that link is answered. */
@@ -60,7 +60,7 @@ export function createFalseReadings(deps: FalseReadingsDeps): FalseReadings {
         if (!isHeard && !links.some((_, link) => answersPing(network, by, host(target), link)))
           hiddenAt.set(`${by}>${target}`, timeline.now);
       }
-    // A reader that is stalled checks the host when it continues.
+    // A stalled reader checks the host when it resumes.
     for (const reading of readings)
       if (reading.observers.some((id) => host(id).still)) reading.at = timeline.now;
     const checking = CLOSE + 2 * keepalive;

@@ -1,4 +1,4 @@
-/** The Files port of one run of a daemon over its host's disk, and over what its kernel shows under /proc. */
+/** The Files port for one run of a daemon, backed by the host's simulated disk and /proc. */
 import { type Files, HostError } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Disk } from './disk.ts';
@@ -14,17 +14,17 @@ export interface DiskParts {
   readonly processes: Processes;
 }
 
-/** Time of an fsync on a disk with a cache of its own. */
-const LEAST_SYNC_MS = 1;
-const MOST_SYNC_MS = 3;
-/** Time of an fsync on a disk that is about to fail. */
-const LEAST_SLOW_MS = 200;
-const MOST_SLOW_MS = 4_000;
+/** The duration of an fsync on a disk with a write cache. */
+const MIN_SYNC_MS = 1;
+const MAX_SYNC_MS = 3;
+/** The duration of an fsync on a failing disk. */
+const MIN_SLOW_MS = 200;
+const MAX_SLOW_MS = 4_000;
 
 export function createFiles({ disk, timeline, dice, life, processes }: DiskParts): Files {
-  /** Does `work` after the time of a sync, then resolves. If the daemon ends before, chance decides about the write. */
+  /** Runs `work` after the sync delay. If the daemon exits first, the write completes or not at random. */
   function synced(path: string, data: Uint8Array, work: () => void): Promise<void> {
-    // A run that is over begins no write, though promises of it may still be on their way.
+    // A daemon that has exited must not start writes, even if its promises are still pending.
     if (life.over) return new Promise(() => {});
     const inMemory = path.startsWith('/run/');
     if (disk.writes === 'fail' && !inMemory)
@@ -45,11 +45,11 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
     };
     if (disk.writes === 'hang' && !inMemory) disk.afterHang(finish);
     else if (disk.writes === 'slow' && !inMemory)
-      timeline.after(dice.between(LEAST_SLOW_MS, MOST_SLOW_MS), finish);
-    else timeline.after(dice.between(LEAST_SYNC_MS, MOST_SYNC_MS), finish);
+      timeline.after(dice.between(MIN_SLOW_MS, MAX_SLOW_MS), finish);
+    else timeline.after(dice.between(MIN_SYNC_MS, MAX_SYNC_MS), finish);
     life.onEnd(() => {
       if (!pending) return;
-      // A write that the disk is to tear stays under way.
+      // A write that will be torn must remain in progress.
       if (!(disk.tears && life.abrupt)) {
         if (dice.chance(0.5)) finish();
         write?.end();
@@ -72,7 +72,7 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
     read: async (path) => processes.read(path) ?? disk.files.get(path)?.now,
     writeDurably: (path, data) =>
       synced(path, data, () => {
-        // The new file takes room beside the old one until it is renamed.
+        // Both the old and the new file take up space until the rename.
         checkRoom(path, data.byteLength);
         disk.put(path, data);
       }),
@@ -89,14 +89,14 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
       disk.files.delete(from);
       disk.files.set(to, content);
     },
-    rotate: async () => false, // only programs write logs, and a simulated host launches none
+    rotate: async () => false, // Only launched programs write logs, and a simulated host launches none.
     async remove(path) {
       disk.files.delete(path);
     },
-    async list(folder) {
-      if (folder === '/proc') return processes.list();
-      const inside = [...disk.files.keys()].filter((path) => path.startsWith(`${folder}/`));
-      return [...new Set(inside.map((path) => path.slice(folder.length + 1).split('/')[0] ?? ''))];
+    async list(directory) {
+      if (directory === '/proc') return processes.list();
+      const inside = [...disk.files.keys()].filter((path) => path.startsWith(`${directory}/`));
+      return [...new Set(inside.map((path) => path.slice(directory.length + 1).split('/')[0] ?? ''))];
     },
     makeFolder: async () => {},
     async stat(path) {

@@ -1,7 +1,7 @@
 /**
- * S2, S3 and S4, checked on the frames that leave a node: what it promises or reports as installed must be on its disk
- * at that instant, and so must the members of a promised view, who may have been members since. A daemon that keeps
- * such things in memory would go wrong only when it dies at the right moment; this sees it at once.
+ * Checks S2, S3 and S4 on outgoing frames. Anything that a node promises or reports as installed must already be on its
+ * disk, including the members of a promised view, which may since have become active. Keeping this state only in memory
+ * would cause a failure only after a precisely timed crash, but this check detects it immediately.
  */
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { readEpoch } from '#src/wire/epochs.ts';
@@ -14,7 +14,7 @@ import type { Accuse } from './invariants.ts';
 import { readLedgerHead } from './ledger-file.ts';
 
 export interface FrameInvariants {
-  /** A daemon of that node hands a frame to its kernel. */
+  /** Checks a frame that the node's daemon passes to its kernel. */
   sent(node: number, bytes: Uint8Array): void;
 }
 
@@ -22,12 +22,12 @@ export function createFrameInvariants(host: (id: number) => SimHost, report: Acc
   /** Members of each proposal, by its epoch. */
   const proposals = new Map<string, readonly Member[]>();
 
-  function judge(node: number, body: Told): void {
+  function check(node: number, body: CheckedBody): void {
     if (body.type === 'propose') {
       proposals.set(showEpoch(body.epoch), body.members);
       promised(node, body.epoch, 'proposes');
     } else if (body.type === 'accept') promised(node, body.epoch, 'accepts');
-    else if (body.type === 'install') stored(node, body.epoch, 0, 'has others install');
+    else if (body.type === 'install') stored(node, body.epoch, 0, 'is distributing');
     else if (body.type === 'installed') stored(node, body.epoch, 0, 'has installed');
     else if (body.type === 'replicated')
       stored(node, body.epoch, body.version, `has version ${body.version} of`);
@@ -37,16 +37,16 @@ export function createFrameInvariants(host: (id: number) => SimHost, report: Acc
     const { disk } = host(node);
     const state = readLedgerHead(disk);
     if (disk.damaged.has(LEDGER)) return;
-    const says = `node ${node} says that it ${does} epoch ${showEpoch(epoch)}, but`;
+    const prefix = `node ${node} reports that it ${does} epoch ${showEpoch(epoch)}, but`;
     if (state?.promised === undefined || compareEpochs(state.promised, epoch) < 0) {
-      report('S4', `${says} no such promise is on its disk`);
+      report('S4', `${prefix} no such promise is on its disk`);
       return;
     }
     const known = new Set(state.known.map(({ id }) => id));
     const forgotten = (proposals.get(showEpoch(epoch)) ?? []).filter(({ id }) => !known.has(id));
     const later = compareEpochs(state.promised, epoch) > 0;
     if (forgotten.length > 0 && !later)
-      report('S2', `${says} its disk does not tell of members ${forgotten.map(({ id }) => id).join(', ')}`);
+      report('S2', `${prefix} its disk does not list members ${forgotten.map(({ id }) => id).join(', ')}`);
   }
 
   function stored(node: number, epoch: Epoch, version: number, does: string): void {
@@ -55,31 +55,34 @@ export function createFrameInvariants(host: (id: number) => SimHost, report: Acc
     if (disk.damaged.has(LEDGER)) return;
     const order = state?.view === undefined ? -1 : compareEpochs(state.view.epoch, epoch);
     if (order > 0 || (order === 0 && (state?.version ?? 0) >= version)) return;
-    report('S3', `node ${node} says that it ${does} view ${showEpoch(epoch)}, but its disk does not have it`);
+    report(
+      'S3',
+      `node ${node} reports that it ${does} view ${showEpoch(epoch)}, but that is not on its disk`,
+    );
   }
 
   return {
     sent(node, bytes) {
-      // A piece of a frame (wire/pieces.ts) tells nothing by itself.
+      // A fragment (wire/pieces.ts) cannot be checked on its own.
       if (bytes[0] === 0) return;
       const body = bodyOf(bytes);
-      if (!TELLING.has(body.field)) return;
-      const told = longOne(bytes, body) ?? decodeFrame(bytes)?.body;
-      if (told !== undefined) judge(node, told);
+      if (!CHECKED_FIELDS.has(body.field)) return;
+      const decoded = decodeEpochOnly(bytes, body) ?? decodeFrame(bytes)?.body;
+      if (decoded !== undefined) check(node, decoded);
     },
   };
 }
 
 /** Field numbers of propose, accept, install, installed and replicated: see proto/picket.proto. */
-const TELLING: ReadonlySet<number> = new Set([11, 12, 13, 14, 17]);
+const CHECKED_FIELDS: ReadonlySet<number> = new Set([11, 12, 13, 14, 17]);
 const LONG: ReadonlyMap<number, 'accept' | 'install'> = new Map([
   [12, 'accept'],
   [13, 'install'],
 ]);
 const FIRST_BODY_FIELD = 10;
 
-/** Body of a frame, as far as it can be judged. */
-type Told = Frame['body'] | { readonly type: 'accept' | 'install'; readonly epoch: Epoch };
+/** The part of a frame's body that is checked. */
+type CheckedBody = Frame['body'] | { readonly type: 'accept' | 'install'; readonly epoch: Epoch };
 
 interface Body {
   readonly field: number;
@@ -87,8 +90,8 @@ interface Body {
   readonly at: number;
 }
 
-/** Reads frames that carry a ledger: only the epoch is decoded, which is their first field. */
-function longOne(bytes: Uint8Array, { field, at }: Body): Told | undefined {
+/** For frames that contain a ledger, decodes only the epoch, which is the first field. */
+function decodeEpochOnly(bytes: Uint8Array, { field, at }: Body): CheckedBody | undefined {
   const type = LONG.get(field);
   const [tag, length] = [bytes[at], bytes[at + 1]];
   if (type === undefined || tag !== EPOCH_TAG || length === undefined || length >= 0x80) return undefined;

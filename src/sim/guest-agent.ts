@@ -4,20 +4,20 @@ import type { Millis } from '#src/host/ports.ts';
 import { change, simAgent } from './services.ts';
 
 const MIGRATION_MS: Millis = 30_000;
-/** Time to abort a migration, which has to be over before the operation's own deadline. */
+/** The time allowed for aborting a migration, which must finish before the operation's own deadline. */
 const ABORT_MS: Millis = 2_000;
 
 export const guestAgent: Agent = {
   ...simAgent,
   type: 'simguest',
-  summary: 'a guest of a simulated world, which can migrate',
+  summary: 'a simulated guest that can migrate',
   migration: {
     prepare: (operation) => change(operation, 'prepare'),
     async migrate(operation, { nodeName }, progress) {
-      progress({ percent: 0, words: 'begins' });
+      progress({ percent: 0, words: 'starting' });
       const timeout = operation.timeout - 2 * ABORT_MS;
       const moved = await change({ ...operation, timeout }, 'migrate-paused', nodeName);
-      // The migration goes on between the hosts even if nobody waits for it any more, so it has to be aborted.
+      // The migration continues between the hosts even after its caller gives up, so it must be aborted.
       if (!moved.ok && (moved.timedOut || operation.cancel.aborted))
         await change(aborting(operation), 'abort');
       if (moved.ok) progress({ percent: 100, words: 'done' });

@@ -1,7 +1,7 @@
 /**
- * Guests of a simulated world: services of the type `simguest`, which can go to another host while they run. As with
- * libvirt, a migration that has begun continues between the hosts, whoever asked for it. An incomplete copy on the target
- * vanishes some seconds after its source was lost. A complete one stays, even if the source never learns that and resumes.
+ * Simulated guests, which are services of type `simguest` that support live migration. As with libvirt, a migration
+ * continues between the hosts independently of its caller. An incomplete copy on the target disappears a few seconds
+ * after its source is lost. A complete copy remains, even if the source never gets the confirmation and resumes.
  */
 
 import type { Manner } from './action.ts';
@@ -15,7 +15,7 @@ export interface GuestHost {
   readonly id: number;
   readonly name: string;
   readonly powered: boolean;
-  /** The whole host stands still. */
+  /** Whether the whole host is stalled. */
   readonly paused: boolean;
 }
 
@@ -26,9 +26,9 @@ export interface GuestParts {
   readonly hosts: () => readonly GuestHost[];
   /** Whether one host reaches the other now. */
   readonly reaches: (from: number, to: number) => boolean;
-  /** The guest runs on the other node from now on, whatever becomes of it on its own. */
+  /** Starts the guest on the target, regardless of its state on the source. */
   readonly runOn: (guest: Guest, to: number) => void;
-  /** The guest does not run on its node any more. */
+  /** Stops the guest on its node. */
   readonly die: (guest: Guest) => void;
   /** Whether the disks of a guest can be written on that node. */
   readonly hasDisks: (service: string, node: number) => boolean;
@@ -48,19 +48,19 @@ export interface Guests {
   /** Nodes on which a complete copy waits to be resumed. */
   waitingOn(service: string): readonly number[];
   isOnItsWay(service: string): boolean;
-  /** The guest leaves or reaches the node by a migration that can't be cancelled, and nothing can be done with it. */
+  /** Whether the guest is locked by a migration to or from the node that cannot be canceled. */
   isBusy(service: string, node: number): boolean;
   /** The guest runs elsewhere, and needs the memory that is still on this node. */
   isNeeded(service: string, node: number): boolean;
   /** The guest's last migration from the node succeeded, and the node has not booted since. */
   hasLeft(service: string, node: number): boolean;
-  /** `paused`: the guest is to wait on the target until it is resumed. */
+  /** With `paused`, the guest waits on the target until it is resumed. */
   migrate(run: Run, guest: Guest, target: string, manner: Manner, paused: boolean): void;
   /** Resumes a complete copy on that node, if there is one. */
   resume(service: string, node: number): void;
   /** Aborts the migration from the guest's node. */
   abort(run: Run, guest: Guest): void;
-  /** The guest was ended on that node, copies included. */
+  /** Removes the guest, including any copy, from that node. */
   ended(service: string, node: number): void;
   powerLost(node: number): void;
 }
@@ -77,16 +77,16 @@ interface Job {
   readonly to: number;
   readonly manner: Manner;
   readonly paused: boolean;
-  /** Ends the command that began the migration, which may be gone. */
-  readonly exit: (code: number, words: string) => void;
+  /** Completes the command that started the migration, if it is still running. */
+  readonly exit: (code: number, message: string) => void;
   over: boolean;
-  /** The guest was switched by post-copy, and its memory is on both hosts: it is lost with either. */
+  /** The guest has switched to post-copy. Its memory is on both hosts, so losing either one loses the guest. */
   split: boolean;
 }
 
 /** A guest on a node that does not execute it. */
 interface Copy {
-  /** Set when all memory has arrived: where it came from. */
+  /** The source of the copy, set once all memory has arrived. */
   readonly of?: Guest;
   /** The source has run since, so this memory no longer matches the disks. */
   readonly stale?: boolean;
@@ -95,16 +95,16 @@ interface Copy {
 const SHORTEST_MS = 300;
 const LONGEST_MS = 4_000;
 const SLOW_MS = 8_000;
-/** More than whoever asked for the migration may wait. */
+/** Longer than the caller's timeout. */
 const NO_CANCEL_MS = 45_000;
-/** Time from the switch by post-copy until all memory has followed. */
+/** The time from the switch to post-copy until all memory has arrived. */
 const FOLLOWS_MS = 45_000;
 /** How long a copy outlives its source (measured with libvirt). */
-const CORPSE_MS = 6_700;
-/** Time until a source notices that its target is gone. */
+const ORPHAN_MS = 6_700;
+/** The time until a source detects that its target is gone. */
 const KEEPALIVE_MS = 1_000;
-const STILL_MS = 200;
-/** Chance that a cut comes at the very moment of the switch: the target is complete, and the source does not know. */
+const STALL_POLL_MS = 200;
+/** The probability that a cut hits the switchover, leaving a complete target that the source is unaware of. */
 const SPLIT_SWITCH = 0.5;
 
 export function createGuests(parts: GuestParts): Guests {
@@ -118,10 +118,10 @@ export function createGuests(parts: GuestParts): Guests {
     return parts.hosts().find((one) => one.id === id);
   }
 
-  function end(job: Job, code: number, words: string): void {
+  function end(job: Job, code: number, message: string): void {
     job.over = true;
     jobs.delete(job.guest.service);
-    job.exit(code, words);
+    job.exit(code, message);
   }
 
   function runOn(guest: Guest, to: number): void {
@@ -130,13 +130,13 @@ export function createGuests(parts: GuestParts): Guests {
     witness.switched(guest.service, guest.node, to);
   }
 
-  /** The target has all it needs. Post-copy cannot wait there paused. */
+  /** The target can run the guest. A post-copy migration cannot wait there paused. */
   function arrive({ guest, to, paused, manner }: Job, stale: boolean): void {
     if (paused && manner !== 'post-copy') copies.set(keyOf(guest.service, to), { of: guest, stale });
     else runOn(guest, to);
   }
 
-  /** Ends a guest during post-copy: what is left of it on both hosts never runs again. */
+  /** Loses a guest during post-copy. Its remains on both hosts can never run again. */
   function lose(job: Job): void {
     const { guest, to } = job;
     if (invariants.isActive(guest.service, to, guest.resource)) parts.die({ ...guest, node: to });
@@ -144,7 +144,7 @@ export function createGuests(parts: GuestParts): Guests {
     end(job, 1, 'post-copy migration failed');
   }
 
-  /** Ends a migration by post-copy: all memory has come, or, unless `together`, the rest never will. */
+  /** Ends a post-copy migration, which succeeds only if the hosts are still connected (`together`). */
   function endSplit(job: Job, together: boolean): void {
     const { service, resource, node } = job.guest;
     if (together) {
@@ -154,20 +154,20 @@ export function createGuests(parts: GuestParts): Guests {
     } else lose(job);
   }
 
-  /** Ends a migration early: the guest goes on at the source, and the copy on the target is removed. */
-  function breakOff(job: Job, words: string): void {
+  /** Aborts a migration. The guest keeps running on the source, and the copy on the target is removed. */
+  function abortJob(job: Job, message: string): void {
     if (job.split) {
       lose(job);
       return;
     }
     copies.delete(keyOf(job.guest.service, job.to));
-    end(job, 1, words);
+    end(job, 1, message);
   }
 
-  function leaveCorpse({ guest, to }: Job): void {
+  function leaveOrphan({ guest, to }: Job): void {
     const key = keyOf(guest.service, to);
     const copy = copies.get(key);
-    timeline.after(CORPSE_MS, () => {
+    timeline.after(ORPHAN_MS, () => {
       if (copies.get(key) === copy) copies.delete(key);
     });
   }
@@ -175,7 +175,7 @@ export function createGuests(parts: GuestParts): Guests {
   /** The source gets no reply from the target. It resumes the guest, unless it has switched to post-copy. */
   function tear(job: Job): void {
     const { guest, manner } = job;
-    if (manner !== 'torn' && !dice.chance(SPLIT_SWITCH)) leaveCorpse(job);
+    if (manner !== 'torn' && !dice.chance(SPLIT_SWITCH)) leaveOrphan(job);
     else if (manner !== 'post-copy') arrive(job, true);
     else {
       parts.die(guest);
@@ -190,7 +190,7 @@ export function createGuests(parts: GuestParts): Guests {
     const { service, resource, node: from } = job.guest;
     const ends = [host(from), host(job.to)];
     if (ends.some((one) => one?.paused === true)) {
-      timeline.after(STILL_MS, () => finish(job));
+      timeline.after(STALL_POLL_MS, () => finish(job));
       return;
     }
     const together = parts.reaches(from, job.to) && parts.reaches(job.to, from);
@@ -204,7 +204,7 @@ export function createGuests(parts: GuestParts): Guests {
       return;
     }
     if (job.manner === 'fail') {
-      breakOff(job, 'internal error: qemu unexpectedly closed the monitor');
+      abortJob(job, 'internal error: qemu unexpectedly closed the monitor');
       return;
     }
     const waits = job.paused && job.manner !== 'post-copy';
@@ -255,7 +255,7 @@ export function createGuests(parts: GuestParts): Guests {
         if (refusal !== undefined || to === undefined) return run.exit(1, '', refusal ?? 'unknown host');
         invariants.comes(service, node, to.id, resource);
         copies.set(keyOf(service, to.id), {});
-        const exit: Job['exit'] = (code, words) => run.exit(code, '', words);
+        const exit: Job['exit'] = (code, message) => run.exit(code, '', message);
         const job: Job = { guest, to: to.id, manner, paused, exit, over: false, split: false };
         jobs.set(service, job);
         if (manner === 'hang') return;
@@ -266,15 +266,15 @@ export function createGuests(parts: GuestParts): Guests {
     },
     abort(run, { service, node }) {
       const job = jobs.get(service);
-      // After a switch by post-copy there is no way back.
+      // A migration cannot be aborted after the switch to post-copy.
       const isLate = job?.split === true || job?.manner === 'no-cancel';
-      if (job?.guest.node === node && !isLate) breakOff(job, 'operation aborted: canceled by client');
+      if (job?.guest.node === node && !isLate) abortJob(job, 'operation aborted: canceled by client');
       run.after(dice.between(5, 30), () => run.exit(0));
     },
     ended(service, node) {
       const job = jobs.get(service);
       if (job !== undefined && (job.guest.node === node || job.to === node))
-        breakOff(job, 'operation failed');
+        abortJob(job, 'operation failed');
       copies.delete(keyOf(service, node));
     },
     powerLost(node) {
@@ -288,7 +288,7 @@ export function createGuests(parts: GuestParts): Guests {
         }
         job.over = true;
         jobs.delete(service);
-        if (from === node) leaveCorpse(job);
+        if (from === node) leaveOrphan(job);
         else timeline.after(KEEPALIVE_MS, () => job.exit(1, 'End of file while reading data'));
       }
       for (const known of [copies, left])

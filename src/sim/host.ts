@@ -1,6 +1,6 @@
 /**
- * A simulated host: power, boots, a disk that stays, programs, and at most one run of the daemon, which is the real
- * `Node` over simulated ports. The host or its daemon alone can stand still.
+ * A simulated host with power, a persistent disk, programs and at most one daemon, which is the real `Node` on
+ * simulated ports. Either the whole host or only its daemon can stall.
  */
 
 import type { Node } from '#src/cluster/node.ts';
@@ -20,40 +20,40 @@ export interface SimHost extends Powered {
   readonly disk: Disk;
   /** The daemon, while one runs and has read its disk. */
   readonly daemon: Node | undefined;
-  /** A run of the daemon has begun and is not over. */
+  /** Whether a daemon process exists. */
   readonly hasDaemon: boolean;
   /** Time at which a daemon last ran: now while one runs, -Infinity before the first. */
   readonly lastLife: Millis;
   readonly paused: boolean;
-  /** The kernel runs and answers other hosts. */
+  /** Whether the kernel is running and responds to other hosts. */
   readonly answers: boolean;
-  /** The daemon stands still, alone or with its host. */
+  /** Whether the daemon is stalled, alone or with its host. */
   readonly still: boolean;
-  /** Time at which the host or its daemon last stood still: now while it does, -Infinity when it never did. */
+  /** When the host or its daemon was last stalled: now during a stall, or -Infinity if never. */
   readonly lastStill: Millis;
-  /** Time at which the disk last was slow, hung or failed. */
+  /** When the disk was last slow, hung or failing. */
   readonly lastSlow: Millis;
   readonly losses: number;
   /** Key file of the host; a daemon reads it when it starts. */
   keyFile: KeyFile;
-  /** Installs the key file of the cluster; a daemon that has read another is restarted. */
+  /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
   copyKey(): void;
   /** Installs a new system on an empty disk, with a key file of its own. */
   reinstall(): void;
   /** Starts the daemon of a host that is up and has none running. */
   startDaemon(): void;
-  /** Ends the daemon as SIGKILL does: programs and services go on. `restartAfter`: systemd starts it again, in ms. */
+  /** Kills the daemon with SIGKILL, leaving programs and services running. systemd restarts it after `restartAfter`. */
   killDaemon(restartAfter?: Millis): void;
   restartDaemon(): void;
-  /** Leaves, then ends the daemon. Resolves with the reason when the node may not leave; then the daemon goes on. */
+  /** Leaves the cluster and stops the daemon. If the node may not leave, resolves with the reason and keeps running. */
   leave(): Promise<string | undefined>;
-  /** `systemctl stop picket`: the node leaves as soon as nothing keeps it. */
+  /** `systemctl stop picket`. The node leaves as soon as nothing prevents it. */
   leaveAtLast(): Promise<void>;
-  /** Reboots as an operator asked the daemon to: the node leaves, then its host boots again. */
+  /** Performs a reboot that an operator requested through the daemon. The node leaves the cluster first. */
   reboot(): Promise<void>;
   pause(ms: Millis): void;
   stopDaemon(ms: Millis): void;
-  /** Ends a standstill of the host or its daemon. */
+  /** Resumes a stalled host or daemon. */
   wake(): void;
   jump(by: Millis): void;
 }
@@ -61,26 +61,26 @@ export interface SimHost extends Powered {
 export interface HostDeps extends WorldParts {
   readonly keys: (node: number, file: KeyFile) => ClusterKeys;
   readonly log: WorldLog;
-  /** Time that a boot takes; random by default. */
+  /** The boot duration. Random by default. */
   readonly bootTime?: (() => Millis) | undefined;
-  /** Called with what really happened, for the scenario's log. */
+  /** Records a ground-truth event in the scenario's log. */
   readonly fact: (text: string) => void;
   readonly began: () => void;
   /** The watchdog resets the host now. */
   readonly bitten: () => void;
-  /** The power went: whatever ran on the host is over. */
+  /** Called when a power loss terminates everything on the host. */
   readonly powerLost: () => void;
   readonly rebooting: () => void;
-  /** Power went while a file was being written, and a part of it landed. */
+  /** Called when a power loss leaves a partially written file. */
   readonly torn: (path: string) => void;
-  /** The daemon failed with an error that it should never meet. */
+  /** Called when the daemon fails with an unexpected error. */
   readonly failed: (error: unknown) => void;
 }
 
-/** Wall clock of the world at its beginning. */
+/** The wall clock at the start of the simulation. */
 const EPOCH_MS = 1_800_000_000_000;
-/** Shortest boot, shorter than a deadtime: such a host may come back before it was missed. */
-const LEAST_BOOT_MS = 2_000;
+/** This is shorter than a deadtime, so a host may return before its failure is detected. */
+const MIN_BOOT_MS = 2_000;
 export const MOST_BOOT_MS = 12_000;
 /** systemd's RestartSec, see packaging/. */
 export const RESTART_MS = 1_000;
@@ -156,13 +156,13 @@ export function createHost(deps: HostDeps): SimHost {
     };
     runDaemon(parts, mine, made).catch((error: unknown) => {
       if (!(error instanceof HostError) || isOneLinkFine(error)) return deps.failed(error);
-      log.note(self.name, `the daemon can't begin: ${error.message}`);
+      log.note(self.name, `the daemon cannot start: ${error.message}`);
       if (life === mine) end('killed');
       startLater(RESTART_MS);
     });
   }
 
-  /** The daemon could not bind one link, but another is fine: that must not keep it from starting. */
+  /** Whether the daemon failed to bind one link although another works, which must not prevent it from starting. */
   function isOneLinkFine({ message }: HostError): boolean {
     const links = [...self.addresses.keys()];
     const binds = (link: number): boolean => network.interfaces.errorOf(self.id, link, 'bind') === undefined;
@@ -181,10 +181,10 @@ export function createHost(deps: HostDeps): SimHost {
     if (left !== undefined && daemon === left) end('killed');
   }
 
-  function goOn(gate: Standstill | undefined): void {
+  function resume(gate: Standstill | undefined): void {
     if (gate?.still !== true) return;
     lastStill = timeline.now;
-    note(`${self.name} goes on`);
+    note(`${self.name} resumes`);
     gate.end();
     network.hostChanged();
   }
@@ -250,8 +250,8 @@ export function createHost(deps: HostDeps): SimHost {
       network.hostChanged();
       bootId = Buffer.from(dice.bytes(16)).toString('hex');
       const boot = ++boots;
-      note(`${self.name} has power and boots`);
-      timeline.after(deps.bootTime?.() ?? dice.between(LEAST_BOOT_MS, MOST_BOOT_MS), () => {
+      note(`${self.name} powers on`);
+      timeline.after(deps.bootTime?.() ?? dice.between(MIN_BOOT_MS, MOST_BOOT_MS), () => {
         if (!powered || boot !== boots) return;
         hostGate.pass(() => {
           booted = true;
@@ -289,17 +289,17 @@ export function createHost(deps: HostDeps): SimHost {
         end('killed');
         startLater(RESTART_MS);
       };
-      // The daemon announces its restart to the others first.
-      const said = daemon?.restarting();
-      if (said === undefined) return stop();
-      said.then(stop, stop);
+      // The daemon first announces its restart to the other nodes.
+      const announced = daemon?.restarting();
+      if (announced === undefined) return stop();
+      announced.then(stop, stop);
       timeline.after(STOP_TIMEOUT_MS, stop);
     },
     async leave() {
       const leaving = daemon;
-      const stays = await leaving?.leave();
-      if (stays === undefined) await stopped(leaving);
-      return stays;
+      const refusal = await leaving?.leave();
+      if (refusal === undefined) await stopped(leaving);
+      return refusal;
     },
     async leaveAtLast() {
       const leaving = daemon;
@@ -308,9 +308,9 @@ export function createHost(deps: HostDeps): SimHost {
     },
     async reboot() {
       const leaving = daemon;
-      const stays = await leaving?.leave();
+      const refusal = await leaving?.leave();
       if (leaving === undefined || daemon !== leaving) return;
-      if (stays !== undefined) return leaving.notRebooted(stays);
+      if (refusal !== undefined) return leaving.notRebooted(refusal);
       note(`${self.name} reboots`);
       deps.rebooting();
       host.powerOff();
@@ -318,26 +318,26 @@ export function createHost(deps: HostDeps): SimHost {
     },
     pause(ms) {
       if (!powered || hostGate.still) return;
-      note(`${self.name} stands still`);
+      note(`${self.name} stalls`);
       hostGate.begin();
       network.hostChanged();
       const boot = boots;
       timeline.after(ms, () => {
-        if (boot === boots) goOn(hostGate);
+        if (boot === boots) resume(hostGate);
       });
     },
     stopDaemon(ms) {
       const gate = daemonGate;
       if (life === undefined || gate === undefined || gate.still) return;
-      note(`${self.name}'s daemon stands still`);
+      note(`${self.name}'s daemon stalls`);
       gate.begin();
       timeline.after(ms, () => {
-        if (daemonGate === gate) goOn(gate);
+        if (daemonGate === gate) resume(gate);
       });
     },
     wake() {
-      goOn(hostGate);
-      goOn(daemonGate);
+      resume(hostGate);
+      resume(daemonGate);
     },
     jump(by) {
       wallAtStart += by;

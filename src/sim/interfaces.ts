@@ -1,9 +1,9 @@
 /**
- * The hosts' ends of the links: an interface that is down, an address or a route that is gone, and whatever else the
- * kernel may answer to bind, connect and send. The cables between them are in network.ts.
+ * Simulates faults in the hosts' network interfaces: an interface that is down, a missing address or route, and other
+ * errors from bind, connect and send. The cables between the hosts are in network.ts.
  */
 
-/** `no-carrier`: its cable is out, and no call fails. */
+/** With `no-carrier`, the cable is unplugged but no system call fails. */
 export type InterfaceMode = 'up' | 'down' | 'no-address' | 'no-route' | 'no-carrier';
 
 export type SocketCall = 'bind' | 'connect' | 'send';
@@ -34,22 +34,22 @@ export const ERRNOS = [
 export type Errno = (typeof ERRNOS)[number];
 
 export interface Interfaces {
-  /** No interface and no call fails anywhere: packets need no further check. */
+  /** True if there are no faults anywhere, so that packets need no further checks. */
   readonly fine: boolean;
   /** Sets the state of an interface. True if that changed anything. */
   become(node: number, link: number, mode: InterfaceMode): boolean;
-  /** Lets a call fail with `error` from now on; with `ok` it works again. True if that changed anything. */
+  /** Makes a call fail with `error`, or work again with `ok`. Returns true if that changed anything. */
   answer(node: number, link: number, call: SocketCall, error: Errno | 'ok'): boolean;
   /** Error with which a call fails now. */
   errorOf(node: number, link: number, call: SocketCall): Errno | undefined;
-  /** Whether a packet can leave `from` and come in at `to`. */
+  /** Whether a packet can leave `from` and enter `to`. */
   lets(from: number, to: number, link: number): boolean;
   modeOf(node: number, link: number): InterfaceMode;
   repair(): void;
 }
 
-/** Errors of Linux in each state. A socket stays bound when its interface goes down, or its address goes. */
-const ANSWERS: Readonly<Record<InterfaceMode, Partial<Record<SocketCall, Errno>>>> = {
+/** The errors that Linux returns in each state. A socket stays bound if its interface or address goes away. */
+const ERRORS: Readonly<Record<InterfaceMode, Partial<Record<SocketCall, Errno>>>> = {
   up: {},
   down: { connect: 'ENETUNREACH', send: 'ENETUNREACH' },
   'no-address': { bind: 'EADDRNOTAVAIL', connect: 'EADDRNOTAVAIL', send: 'EINVAL' },
@@ -62,7 +62,7 @@ export function createInterfaces(): Interfaces {
   const errors = new Map<string, Errno>();
   const modeOf = (node: number, link: number): InterfaceMode => modes.get(`${node} ${link}`) ?? 'up';
   const errorOf: Interfaces['errorOf'] = (node, link, call) =>
-    ANSWERS[modeOf(node, link)][call] ?? errors.get(`${node} ${link} ${call}`);
+    ERRORS[modeOf(node, link)][call] ?? errors.get(`${node} ${link} ${call}`);
 
   return {
     get fine() {
@@ -84,9 +84,9 @@ export function createInterfaces(): Interfaces {
     errorOf,
     modeOf,
     lets(from, to, link) {
-      // A host without a route to the others still hears them.
-      const hears = modeOf(to, link) === 'up' || modeOf(to, link) === 'no-route';
-      return hears && modeOf(from, link) !== 'no-carrier' && errorOf(from, link, 'send') === undefined;
+      // A host without a route can still receive packets.
+      const receives = modeOf(to, link) === 'up' || modeOf(to, link) === 'no-route';
+      return receives && modeOf(from, link) !== 'no-carrier' && errorOf(from, link, 'send') === undefined;
     },
     repair() {
       modes.clear();

@@ -1,4 +1,4 @@
-/** Intruders on the cables: one sends recorded datagrams again, one forges them without the key. */
+/** Simulated attackers that replay recorded datagrams or forge datagrams without the key. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
@@ -9,9 +9,9 @@ import type { SharedSealers } from './sealers.ts';
 
 export interface Intruders {
   record(node: number, packet: Packet): void;
-  /** Sends recorded datagrams of that node again, to their receivers; false when nothing was recorded. */
+  /** Replays the node's recorded datagrams to their receivers. Returns false if nothing was recorded. */
   replay(node: number): boolean;
-  /** Sends noise and cut, changed or wrongly sealed datagrams to that node; false while there is nothing to imitate. */
+  /** Sends the node noise and truncated, altered or wrongly keyed datagrams. Returns false if none were recorded. */
   knock(node: number): boolean;
 }
 
@@ -46,7 +46,7 @@ export function createIntruders(parts: IntruderParts): Intruders {
     timeline.after(dice.between(0, 50), () => deliver(sockets, packet.to, bytes, packet.from));
   }
 
-  /** Datagrams that somebody without the key could make of one that he has seen. */
+  /** Returns the forgeries that an attacker without the key could derive from a captured datagram. */
   function forge(packet: Packet): readonly Uint8Array[] {
     const seen = parts.reveal(packet.bytes);
     const bytes = seen?.bytes ?? packet.bytes;

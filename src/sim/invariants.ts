@@ -1,39 +1,39 @@
 /**
- * S1, S2 and S7, the safety rules about services, checked against what really happens in a simulated world: which node
- * runs what, and which was never proven to have stopped it. What daemons believe does not count.
+ * Checks S1, S2 and S7, the safety rules for services, against the real state of the simulated world: where each
+ * service runs, and where it has not been proven stopped. The daemons' own state is ignored.
  *
- * The other rules are beside this file: view-invariants.ts and frame-invariants.ts (S3, S4), directive-invariants.ts
+ * The other rules are checked in view-invariants.ts and frame-invariants.ts (S3, S4), directive-invariants.ts
  * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), ending.ts (L1), drbd.ts (S5, S6).
  */
 import type { Millis } from '#src/host/ports.ts';
 
-/** A rule has been broken. */
+/** A violation of a safety or liveness rule. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   /** `S1` .. `S9`, `L1`, `L2`. */
   readonly rule: string;
-  /** Time in the world. */
+  /** Simulated time. */
   readonly at: Millis;
   /** Description of the violation in one line. */
   readonly words: string;
   constructor(
     rule: string,
     at: Millis,
-    words: string,
-    message = `${rule} broken at ${Math.round(at)} ms: ${words}`,
+    description: string,
+    message = `${rule} violated at ${Math.round(at)} ms: ${description}`,
   ) {
     super(message);
     this.rule = rule;
     this.at = at;
-    this.words = words;
+    this.words = description;
   }
 }
 
-/** Reports that a rule was broken; the run ends after the current step. */
-export type Accuse = (rule: string, words: string) => void;
+/** Reports a violation. The run ends after the current step. */
+export type Accuse = (rule: string, description: string) => void;
 
 export interface Invariants {
-  /** An agent began to start the service on the node: from now on it may run there, until it is proven not to. */
+  /** An agent has begun to start the service, which may now be running on the node until proven otherwise. */
   startBegan(service: string, node: number, resource?: string): void;
   active(service: string, node: number, is: boolean, resource?: string): void;
   /**
@@ -41,24 +41,24 @@ export interface Invariants {
    * service on that node is one as long as the operator's copy is active.
    */
   startedManually(service: string, node: number, resource: string): void;
-  /** The service begins to migrate: from now on it may run on the target, too. */
+  /** A migration has begun, so the service may now also be running on the target. */
   comes(service: string, from: number, to: number, resource?: string): void;
-  /** The service is proven stopped on the node: its stop succeeded, or a probe found nothing of it. */
+  /** The service is proven stopped on the node by a successful stop or a probe. */
   proven(service: string, node: number, resource?: string): void;
   /** The last stop of the service on that node failed. */
   stopFailed(service: string, node: number): void;
   /** The node is proven to run nothing: its power reads off, or an operator confirmed that. */
   nodeProven(node: number): void;
-  /** A false "off" of the node's fence device could not be detected: S1 and S2 do not count for what runs there until the node is really off. */
+  /** Suspends S1 and S2 for the node, after an undetectable false "off" from its device, until it is really off. */
   excuse(node: number): void;
   readonly excused: ReadonlySet<number>;
   /** The node is really off. */
   off(node: number): void;
-  /** Nodes on which anything of the service is active at this instant. */
+  /** The nodes on which any resource of the service is currently active. */
   where(service: string): readonly number[];
   isActive(service: string, node: number, resource?: string): boolean;
   readonly report: Accuse;
-  /** Throws Violation when a rule has been broken. */
+  /** Throws Violation if a rule has been violated. */
   check(): void;
 }
 
@@ -94,7 +94,7 @@ export function createInvariants(now: () => Millis): Invariants {
       unstoppable.delete(`${service}@${node}`);
     }
   };
-  const report: Accuse = (rule, words) => void broken.push(new Violation(rule, now(), words));
+  const report: Accuse = (rule, description) => void broken.push(new Violation(rule, now(), description));
 
   return {
     startedManually(service, node, resource) {
@@ -111,7 +111,7 @@ export function createInvariants(now: () => Millis): Invariants {
         if (other === node || excused.has(other) || excused.has(node)) continue;
         const stuck = unstoppable.has(`${service}@${other}`);
         const why = stuck
-          ? `its stop on node ${other} failed and nobody cleared that`
+          ? `its failed stop on node ${other} has not been cleared`
           : `nothing proves that node ${other} has stopped it`;
         report(stuck ? 'S7' : 'S2', `${service} is being started on node ${node}, and ${why}`);
       }
@@ -136,7 +136,7 @@ export function createInvariants(now: () => Millis): Invariants {
     },
     proven(service, node, resource = '') {
       if (nodesOf(running, service).get(node)?.has(resource) === true)
-        report('S7', `${service} counts as stopped on node ${node}, where it runs`);
+        report('S7', `${service} is considered stopped on node ${node} but is running there`);
       remove(mayRun, service, node, resource);
       if (!nodesOf(mayRun, service).has(node)) unstoppable.delete(`${service}@${node}`);
     },
@@ -145,7 +145,7 @@ export function createInvariants(now: () => Millis): Invariants {
     excuse: (node) => void excused.add(node),
     excused,
     off(node) {
-      // The device's false answer has come true, so it counts as a proof now.
+      // The device's false reading has become true, so it is now valid proof.
       if (excused.delete(node)) forget(node);
     },
     where: (service) => [...nodesOf(running, service).keys()],

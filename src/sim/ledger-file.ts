@@ -3,13 +3,13 @@ import { type DurableState, decode } from '#src/membership/ledger-store.ts';
 import { LEDGER } from './daemon-run.ts';
 import type { Disk } from './disk.ts';
 
-/** The ledger without its records, which are most of it. */
+/** The ledger without its records, which make up most of the file. */
 type LedgerHead = Omit<DurableState, 'records'>;
 
 const whole = new WeakMap<Uint8Array, { readonly state: DurableState | undefined }>();
 const heads = new WeakMap<Uint8Array, { readonly head: LedgerHead | undefined }>();
 
-/** The ledger as it would be after a loss of power; undefined when there is none, or it is damaged. */
+/** Returns the ledger as it would be after a power loss, or undefined if it is missing or damaged. */
 export function readLedger({ files }: Disk): DurableState | undefined {
   const bytes = files.get(LEDGER)?.safe;
   if (bytes === undefined) return undefined;

@@ -1,30 +1,29 @@
 /**
- * The life of one run of a simulated daemon. When it ends, by a kill or because the power went, nothing of it happens
- * any more: its timers do not fire, its promises never settle, its sockets are closed. While it or its host stands
- * still, all waits.
+ * The lifetime of one run of a simulated daemon. After a kill or a power loss, its timers no longer fire, its promises
+ * never settle and its sockets are closed. While the daemon or its host is stalled, all events wait.
  */
 import type { Standstill } from './standstill.ts';
 
-/** Kind of event: a timer, something that waits in the kernel, or a datagram, of which the kernel keeps only some. */
+/** The kind of event: a timer, input queued in the kernel, or a datagram, for which buffer space is limited. */
 type Entry = 'timer' | 'input' | 'packet';
 
 export interface Life {
   readonly over: boolean;
-  /** The power went, so no kernel closed the connections, as it does for a killed daemon. */
+  /** True after a power loss, which leaves connections open. The kernel closes those of a killed daemon. */
   readonly abrupt: boolean;
-  /** The daemon stands still, or its whole host does. */
+  /** Whether the daemon or its host is stalled. */
   readonly still: boolean;
   onEnd(fn: () => void): void;
   end(how: 'killed' | 'power-lost'): void;
-  /** The daemon is neither over nor still: events reach it at once. */
+  /** Whether the daemon is running and not stalled, so that events reach it immediately. */
   readonly goes: boolean;
-  /** Hands an event to the daemon: runs `fn` now, when it goes on, or never. */
+  /** Delivers an event. `fn` runs now, when the daemon resumes, or never if it has exited. */
   enter(fn: () => void, what?: Entry): void;
-  /** A promise that settles as the given one does while the life lasts, and never after it. */
+  /** Wraps a promise so that it never settles after the daemon has exited. */
   bound<T>(promise: Promise<T>): Promise<T>;
 }
 
-/** `gates`: the host and the daemon, which can stand still, the outermost first. */
+/** `gates` are the stall gates of the host and the daemon, outermost first. */
 export function createLife(gates: readonly Standstill[] = []): Life {
   const endings: (() => void)[] = [];
   let over = false;
@@ -32,12 +31,12 @@ export function createLife(gates: readonly Standstill[] = []): Life {
 
   function enter(fn: () => void, what: Entry = 'timer'): void {
     if (over) return;
-    const standing = gates.find((gate) => gate.still);
-    if (standing === undefined) fn();
-    else waitBehind(standing, fn, what);
+    const stalled = gates.find((gate) => gate.still);
+    if (stalled === undefined) fn();
+    else waitBehind(stalled, fn, what);
   }
 
-  /** Waits until `gate` goes on, and checks again then: another one may stand still by that time. */
+  /** Waits for `gate` to resume and then checks again, because another gate may have stalled by then. */
   function waitBehind(gate: Standstill, fn: () => void, what: Entry): void {
     const again = (): void => enter(fn, what);
     if (what === 'packet') gate.packet(again);

@@ -1,7 +1,7 @@
 /**
- * The lock managers of simulated kernels, with file systems on them (`simfs`), and the rules for those: one that goes on while a
- * node has it that the others are not told of is written twice (S2); so is one with different members (S4); and without the
- * journal of a node that died or withdrew, acknowledged writes are lost (S6).
+ * Simulates the kernels' lock managers and the file systems (`simfs`) that use them, and checks their rules. A file
+ * system must not continue while mounted on a node that is unknown to the others (S2) or with differing member lists
+ * (S4). Continuing without replaying the journal of a dead or withdrawn node loses acknowledged writes (S6).
  */
 import {
   type Cancel,
@@ -24,11 +24,11 @@ export type KernelVersion = '6.1' | '6.19';
 export interface LockWorld {
   /** The lock manager of a host, as one run of its daemon sees it. */
   port(node: number, life: Life): LockManager;
-  /** Mounts a file system before `service` begins, and unmounts it after. `service`: does all else. */
+  /** Wraps the `service` program to mount a file system before a start and unmount it after a stop. */
   program(node: number, service: Program): Program;
-  /** Whether the service goes on there, now that its mount has waited: that start was decided, and judged, when it began. */
+  /** Whether the service's start is continuing after its mount. That start was already checked when it began. */
   letsGoOn(service: string, node: number): boolean;
-  /** `done`: whether it is mounted now. */
+  /** `done` receives whether the mount succeeded. */
   mount(node: number, name: string, done: (ok: boolean) => void): void;
   unmount(node: number, name: string, done: () => void): void;
   /** The file system that `service` has mounted there withdraws. */
@@ -36,7 +36,7 @@ export interface LockWorld {
   /** Takes effect at the next boot, or immediately if the node has mounted nothing yet. Returns whether the version differs. */
   install(node: number, version: KernelVersion): boolean;
   powerLost(node: number): void;
-  /** A file system that still waits though everything was repaired; undefined when none does. */
+  /** Describes a file system that is still blocked after everything has been repaired, if any. */
   wrong(): string | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface LockParts {
   readonly dice: Dice;
   readonly nodes: readonly number[];
   readonly report: Accuse;
-  /** Whether some fence device lies: then nothing is proven. */
+  /** Whether a fence device has reported a false result, which excuses violations. */
   readonly excused: () => boolean;
   /** Called when a mount begins for that service. */
   readonly begins: (service: string, node: number) => void;
@@ -54,11 +54,11 @@ export interface LockParts {
 interface Lockspace {
   phase: 'joining' | 'in' | 'leaving';
   runs: boolean;
-  /** It was settled while nobody waited: the next wait is over at once. */
+  /** The lockspace was settled with no waiter, so the next wait returns immediately. */
   isAnswered?: true;
-  /** Members that the kernel was told, each with what it took for that node then. */
+  /** The members configured in the kernel, each with its peer entry at that time. */
   members: ReadonlyMap<number, object | undefined>;
-  /** Processes that wait until it was joined or left; a mount that was killed has none. */
+  /** The processes waiting for a join or leave. A killed mount is removed. */
   readonly waiting: Set<(ok: boolean) => void>;
 }
 
@@ -72,8 +72,8 @@ interface Kernel {
   held: boolean;
 }
 
-const LOOK_AGAIN_MS: Millis = 200;
-/** Who kills the daemon may kill all of its unit: `systemctl kill` does. */
+const RETRY_MS: Millis = 200;
+/** The probability that killing the daemon also kills the rest of its unit, as `systemctl kill` does. */
 const KILLED_TOO = 0.25;
 const CALL: readonly [Millis, Millis] = [1, 20];
 
@@ -83,7 +83,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
   const installed = new Map<number, KernelVersion>();
   /** The file system of each service that was started. */
   const fileSystems = new Map<string, string>();
-  /** Nodes that withdrew or died with the file system mounted, and whose journals nobody has replayed. */
+  /** Nodes that withdrew or died with the file system mounted, and whose journals have not been replayed. */
   const journals = new Map<string, Set<number>>();
   const kernelOf = (node: number): Kernel => kernels.get(node) as Kernel;
   const dirty = (name: string): Set<number> => {
@@ -92,7 +92,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     return found;
   };
 
-  function tell(node: number, lockspace: string, joins: boolean, withdrawn?: true): void {
+  function emit(node: number, lockspace: string, joins: boolean, withdrawn?: true): void {
     const { events, listeners } = kernelOf(node);
     const event = { lockspace, joins, number: events.length + 1, ...(withdrawn && { withdrawn }) };
     events.push(event);
@@ -104,7 +104,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     const known = lockspaces.get(name);
     // The kernel refuses until it has an address of its own, so agents wait for that.
     if (!peers.has(node)) {
-      timeline.after(LOOK_AGAIN_MS, () => mount(node, name, done));
+      timeline.after(RETRY_MS, () => mount(node, name, done));
       return;
     }
     if (known !== undefined && known.phase !== 'joining') {
@@ -115,7 +115,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     lockspace.waiting.add(done);
     if (known !== undefined) return;
     lockspaces.set(name, lockspace);
-    tell(node, name, true);
+    emit(node, name, true);
   }
 
   function unmount(node: number, name: string, done: () => void): void {
@@ -132,7 +132,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     const { held } = kernelOf(node);
     lockspace.phase = 'leaving';
     // Without a program that holds the lockspaces, the kernel sends no event and does not wait.
-    if (held) tell(node, name, false, withdrawn);
+    if (held) emit(node, name, false, withdrawn);
     if (!held || lockspace.isAnswered) settle(node, name, 'left');
   }
 
@@ -149,7 +149,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     const { lockspaces } = kernelOf(node);
     const lockspace = lockspaces.get(name);
     if (lockspace?.phase === 'in') lockspace.isAnswered = true;
-    // A mount goes on only when its lockspace was started.
+    // A mount continues only once its lockspace has been started.
     if (
       lockspace === undefined ||
       lockspace.phase === 'in' ||
@@ -162,27 +162,27 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     if (isIn) lockspace.phase = 'in';
     else lockspaces.delete(name);
     for (const done of waiting) done(how !== 'refused');
-    // A mount that was killed meanwhile is undone by the kernel.
+    // The kernel rolls back a mount that was killed while waiting.
     if (isIn && waiting.length === 0) unmount(node, name, () => {});
   }
 
-  /** Another node goes on with the lockspace, too, or could at any moment. */
-  function judge(node: number, name: string, members: readonly number[]): void {
+  /** Checks the members against every other node that is using the lockspace or could do so at any moment. */
+  function checkMembers(node: number, name: string, members: readonly number[]): void {
     for (const [other, { lockspaces }] of kernels) {
       const there = lockspaces.get(name);
-      // Who leaves has unmounted the file system, and waits only for the others to know.
+      // A leaving node has unmounted the file system and is only waiting for the other nodes to be notified.
       if (other === node || there?.phase !== 'in' || !there.runs || excused()) continue;
       if (!members.includes(other))
-        report('S2', `${name} goes on on node ${node} without node ${other}, which has it`);
+        report('S2', `${name} continues on node ${node} without node ${other}, which has it mounted`);
       else if (
         ![...there.members.keys()].every((id) => members.includes(id)) ||
         there.members.size !== members.length
       )
-        report('S4', `${name} has other members on node ${node} than on node ${other}`);
+        report('S4', `${name} has different members on nodes ${node} and ${other}`);
     }
   }
 
-  /** Replays the journals of nodes that the kernel takes for dead, and of those in `flagged`; the first to mount replays all. */
+  /** Replays the journals of `flagged` nodes and those the kernel considers dead. The first mount replays all. */
   function recover(node: number, name: string, gone: readonly number[], flagged: readonly number[]): void {
     const before = find(node, name).members;
     const isFirst = [...kernels.values()].every(({ lockspaces }) => lockspaces.get(name)?.phase !== 'in');
@@ -191,7 +191,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     if (kernelOf(node).version !== '6.1') for (const id of flagged) dirty(name).delete(id);
     const lost = gone.filter((id) => dirty(name).has(id));
     if (lost.length > 0 && !excused())
-      report('S6', `${name} goes on on node ${node} without the journal of node ${lost.join(', ')}`);
+      report('S6', `${name} continues on node ${node} without the journal of node ${lost.join(', ')}`);
   }
 
   function release(kernel: Kernel): void {
@@ -213,7 +213,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
         const kernel = kernelOf(node);
         timeline.after(dice.between(...CALL), () => {
           if (kernelOf(node) !== kernel) return;
-          // What was begun before the daemon ended is done; nobody hears of it.
+          // A call that started before the daemon exited still completes, but its result is dropped.
           try {
             const result = work();
             life.enter(() => resolve(result), 'input');
@@ -226,10 +226,10 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
       return {
         isLedByOthers: async () => false,
         begin: () => call(() => undefined),
-        async follow(_folder, told) {
+        async follow(_directory, onEvent) {
           const kernel = kernelOf(node);
           const { events, listeners, held } = kernel;
-          const listener = (event: LockspaceEvent): void => life.enter(() => told(event), 'input');
+          const listener = (event: LockspaceEvent): void => life.enter(() => onEvent(event), 'input');
           for (const event of events) listener(event);
           listeners.add(listener);
           kernel.held = true;
@@ -263,12 +263,12 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
             const before = lockspace.members;
             const { peers } = kernelOf(node);
             const gone = [...before.keys()].filter((id) => !members.includes(id) || fresh.includes(id));
-            // The kernel overlooks the flag of a member that is added again.
+            // The kernel ignores the flag of a member that is added again.
             const flagged = gone.filter((id) => !clean.includes(id) && !members.includes(id));
             recover(node, name, gone, flagged);
             lockspace.members = new Map(members.map((id) => [id, peers.get(id)]));
             lockspace.runs = true;
-            judge(node, name, members);
+            checkMembers(node, name, members);
           }),
         replaysOnLeave: async () => kernelOf(node).version !== '6.1',
         settle: (name, how) => call(() => settle(node, name, how)),
@@ -308,7 +308,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
     wrong() {
       for (const [node, { lockspaces }] of kernels)
         for (const [name, { phase, runs }] of lockspaces)
-          if (phase !== 'in' || !runs) return `${name} stands still on node ${node}`;
+          if (phase !== 'in' || !runs) return `${name} is blocked on node ${node}`;
       return undefined;
     },
   };
@@ -319,7 +319,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
       if (isKilled) return;
       mounted = `${run.command.args[1]}@${node}`;
       if (ok) service(run);
-      else run.exit(1, '', `mount: ${name}: the lock manager refuses`);
+      else run.exit(1, '', `mount: ${name}: refused by the lock manager`);
       mounted = undefined;
     };
     run.onKill(() => {

@@ -1,4 +1,4 @@
-/** The log of a simulated world: what all daemons say, with the world's time, to be printed when a run goes wrong. */
+/** The combined log of all simulated daemons, with simulated timestamps. It is printed when a run fails. */
 import type { Log, LogFields } from '#src/host/ports.ts';
 
 export interface WorldLog {
@@ -10,7 +10,7 @@ export interface WorldLog {
   readonly lines: readonly string[];
 }
 
-/** A line that becomes text only when somebody asks: most runs end well and nobody does. */
+/** A log entry. Formatting is deferred because most runs succeed and never print their log. */
 interface Entry {
   readonly at: number;
   readonly who: string;
@@ -21,8 +21,8 @@ interface Entry {
 
 const KEPT = 20_000;
 
-/** `heard` gets the fields of the daemons' debug lines, which the log itself does not keep. */
-export function createWorldLog(now: () => number, heard: (fields: LogFields) => void = () => {}): WorldLog {
+/** `onDebug` receives the fields of debug messages, which the log does not keep. */
+export function createWorldLog(now: () => number, onDebug: (fields: LogFields) => void = () => {}): WorldLog {
   let entries: Entry[] = [];
 
   function add(entry: Entry): void {
@@ -31,23 +31,23 @@ export function createWorldLog(now: () => number, heard: (fields: LogFields) => 
   }
 
   function of(who: string, always: readonly LogFields[] = []): Log {
-    const say =
+    const logAt =
       (level: string) =>
       (fields: LogFields, message: string): void =>
         add({ at: now(), who, level: `${level} `, message, fields: [...always, fields] });
     return {
-      debug: (fields) => heard(fields),
-      info: say('info'),
-      warn: say('warn'),
-      error: say('error'),
+      debug: (fields) => onDebug(fields),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
       child: (fields) => of(who, [...always, fields]),
     };
   }
 
   function line({ at, who, level, message, fields }: Entry): string {
     const all = Object.assign({}, ...fields);
-    const words = Object.keys(all).length > 0 ? ` ${JSON.stringify(all)}` : '';
-    return `${(at / 1000).toFixed(3).padStart(9)} ${who.padEnd(6)} ${level}${message}${words}`;
+    const suffix = Object.keys(all).length > 0 ? ` ${JSON.stringify(all)}` : '';
+    return `${(at / 1000).toFixed(3).padStart(9)} ${who.padEnd(6)} ${level}${message}${suffix}`;
   }
 
   return {

@@ -1,6 +1,6 @@
 /**
- * The cables of a simulated world: which node hears which on which link, how long a packet takes and whether it
- * arrives. Datagrams and sessions of a host are built over it.
+ * The simulated network, which models connectivity, delay and packet loss on each link. Datagrams and sessions are
+ * built on top of it.
  */
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Address, Millis } from '#src/host/ports.ts';
@@ -15,56 +15,56 @@ export interface Place {
 }
 
 export interface Weather {
-  /** Fractions of the datagrams that vanish, come twice, come so late that others overtake them. */
+  /** The fractions of datagrams that are lost, duplicated, and delayed enough to be reordered. */
   readonly lost: number;
   readonly doubled: number;
   readonly late: number;
 }
 
 export interface Network {
-  /** Node and link of an address; undefined when nobody has it. */
+  /** Returns the node and link of an address, or undefined if it is unassigned. */
   find(address: Address): Place | undefined;
   /** Cuts the cable; both ways unless `oneWay`, and on all links unless one is named. True if that changed anything. */
   cut(from: number, to: number, options?: { readonly link?: number; readonly oneWay?: boolean }): boolean;
   /** Repairs every cable. True if one was cut. */
   heal(): boolean;
-  /** Interfaces of the hosts. Whoever changes them calls `hostChanged`. */
+  /** The hosts' interfaces. Call `hostChanged` after changing them. */
   readonly interfaces: Interfaces;
-  /** Sets the MTU of a link: longer packets get lost, and nobody is told. True if that changed anything. */
+  /** Sets a link's MTU, above which packets are silently dropped. Returns true if that changed anything. */
   setMtu(link: number, bytes: number): boolean;
-  /** MTU that the interfaces show to the daemons; undefined, and nobody measures paths, before any link was changed. */
+  /** The MTU that interfaces report. Undefined until a link's MTU is changed, which disables path measurement. */
   readonly hostMtu: number | undefined;
-  /** Whether a packet, or a segment of a session, of so many bytes fits through that link. */
+  /** Whether a packet or session segment of that size fits through the link. */
   fits(link: number, bytes: number): boolean;
-  /** Whether a short packet gets through from one node to the other right now, loss aside. */
+  /** Whether a small packet can currently pass between the nodes, ignoring random loss. */
   passes(from: number, to: number, link: number): boolean;
-  /** Sets how datagrams are lost, doubled and delayed. True if that changed anything. */
+  /** Sets the rates of loss, duplication and reordering. Returns true if that changed anything. */
   setWeather(weather: Weather): boolean;
-  /** Sets the longest time that a packet takes. True if that changed anything. */
+  /** Sets the maximum packet delay. Returns true if that changed anything. */
   setLatency(most: Millis): boolean;
   /** Whether every datagram that `passes` arrives, and does so promptly. */
   readonly isReliable: boolean;
-  /** Longest time that a packet can be under way, late ones included. */
+  /** The maximum time that a packet can be in flight, including reordered packets. */
   readonly longestFlight: Millis;
-  /** Carries one datagram: calls `arrived` never, once or twice. */
+  /** Transmits one datagram, calling `arrived` zero, one or two times. */
   carry(from: number, to: number, link: number, arrived: () => void): void;
-  /** Time that a packet takes, random for each call. */
+  /** Draws a random packet delay. */
   delay(): Millis;
-  /** A host has lost its power or got it back, stands still or goes on. */
+  /** Signals that a host has lost or regained power, stalled or resumed. */
   hostChanged(): void;
-  /** Called whenever a path was cut or is there again. */
+  /** Registers a listener for changes in connectivity. */
   onChange(changed: () => void): () => void;
 }
 
 export const PORT = 694;
-const LEAST_DELAY_MS = 0.1;
+const MIN_DELAY_MS = 0.1;
 export const MOST_DELAY_MS = 1;
-/** MTU of a link that nobody has changed: any datagram passes whole. */
+/** The default MTU of a link, which lets any datagram pass. */
 export const WHOLE_MTU = 65_535;
-/** MTU of the hosts' interfaces: TCP makes no longer segments. */
+/** The MTU of the hosts' interfaces, which limits the size of TCP segments. */
 export const HOST_MTU = 1_500;
-const LEAST_LATE_MS = 20;
-const MOST_LATE_MS = 2_000;
+const MIN_LATE_MS = 20;
+const MAX_LATE_MS = 2_000;
 export const FAIR: Weather = { lost: 0, doubled: 0, late: 0 };
 
 export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly NodeConfig[]): Network {
@@ -78,14 +78,14 @@ export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly No
   const interfaces = createInterfaces();
   const listeners = new Set<() => void>();
   let weather = FAIR;
-  let mostDelay = MOST_DELAY_MS;
+  let maxDelay = MOST_DELAY_MS;
   let slowest = MOST_DELAY_MS;
 
   const key = (from: number, to: number, link: number): number => (from * 256 + to) * 256 + link;
   const passes = (from: number, to: number, link: number): boolean =>
     !cuts.has(key(from, to, link)) && (interfaces.fine || interfaces.lets(from, to, link));
-  const delay = (): Millis => dice.between(LEAST_DELAY_MS, mostDelay);
-  const tellAll = (): void => {
+  const delay = (): Millis => dice.between(MIN_DELAY_MS, maxDelay);
+  const notifyAll = (): void => {
     for (const changed of [...listeners]) changed();
   };
 
@@ -98,20 +98,20 @@ export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly No
         cuts.add(key(from, to, link));
         if (options.oneWay !== true) cuts.add(key(to, from, link));
       }
-      tellAll();
+      notifyAll();
       return cuts.size > before;
     },
     heal() {
       const any = cuts.size > 0;
       cuts.clear();
-      tellAll();
+      notifyAll();
       return any;
     },
     interfaces,
     setMtu(link, bytes) {
       const before = mtus.get(link) ?? WHOLE_MTU;
       mtus.set(link, bytes);
-      tellAll();
+      notifyAll();
       return before !== bytes;
     },
     get hostMtu() {
@@ -125,28 +125,28 @@ export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly No
       return lost !== now.lost || doubled !== now.doubled || late !== now.late;
     },
     setLatency(most) {
-      const before = mostDelay;
-      mostDelay = Math.max(most, LEAST_DELAY_MS);
-      slowest = Math.max(slowest, mostDelay);
-      return before !== mostDelay;
+      const before = maxDelay;
+      maxDelay = Math.max(most, MIN_DELAY_MS);
+      slowest = Math.max(slowest, maxDelay);
+      return before !== maxDelay;
     },
     get isReliable() {
-      return weather.lost === 0 && weather.late === 0 && mostDelay <= LEAST_LATE_MS && interfaces.fine;
+      return weather.lost === 0 && weather.late === 0 && maxDelay <= MIN_LATE_MS && interfaces.fine;
     },
     get longestFlight() {
-      return slowest + MOST_LATE_MS;
+      return slowest + MAX_LATE_MS;
     },
     carry(from, to, link, arrived) {
       if ((cuts.size > 0 || !interfaces.fine) && !passes(from, to, link)) return;
       if (weather === FAIR) return timeline.post(delay(), arrived);
       if (dice.chance(weather.lost)) return;
       for (let copy = 0; copy < (dice.chance(weather.doubled) ? 2 : 1); copy++) {
-        const more = dice.chance(weather.late) ? dice.between(LEAST_LATE_MS, MOST_LATE_MS) : 0;
+        const more = dice.chance(weather.late) ? dice.between(MIN_LATE_MS, MAX_LATE_MS) : 0;
         timeline.post(delay() + more, arrived);
       }
     },
     delay,
-    hostChanged: tellAll,
+    hostChanged: notifyAll,
     onChange(changed) {
       listeners.add(changed);
       return () => listeners.delete(changed);

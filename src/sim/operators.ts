@@ -1,4 +1,4 @@
-/** Operators' commands, typed at the daemon of a node, and what the invariants have to know of the answers. */
+/** Sends operator commands to a node's daemon and reports their results to the invariants. */
 
 import type {
   CommandResult,
@@ -16,35 +16,35 @@ import type { World } from './world-type.ts';
 
 type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;
 
-/** Actions that are commands of an operator. */
+/** The actions that are operator commands. */
 export type Typed = Of<'operator' | 'standby' | 'restrict' | 'reboot' | 'fence' | 'confirm-down'>;
 
 export interface OperatorParts {
   readonly world: World;
   readonly words: DirectiveInvariants;
   readonly shots: FencingInvariants;
-  /** Called with the answer to an operator's command on a service. */
+  /** Called with the result of a service command. */
   readonly answered?: (result: CommandResult) => void;
-  /** Commands that the last error at each node proposes, until somebody follows one. */
+  /** The commands suggested by the last error on each node, kept until an operator follows one. */
   readonly refusals: Map<number, readonly Step[]>;
 }
 
-/** Options with which an operator says that he has made sure. */
+/** The options with which an operator overrides a safety check. */
 export type Although = Pick<ServiceCommand, 'althoughUnclear'> &
   Pick<ConfirmDownCommand, 'althoughPowerIsOn'>;
 
 type Daemon = NonNullable<SimHost['daemon']>;
 
-/** The daemon of a host, if it can take a command. While it stands still it takes none, and its operator gives up. */
+/** Returns the host's daemon if it can accept a command. The operator gives up on a stalled daemon. */
 export function asks(host: SimHost): Daemon | undefined {
   return host.still ? undefined : host.daemon;
 }
 
-/** Gives a command as it is typed, whether or not it is true or wise. False when no daemon takes it. */
-export function type(parts: OperatorParts, what: Typed, although: Although = {}): boolean {
+/** Sends a command verbatim, without checking that it is safe. Returns false if no daemon accepts it. */
+export function type(parts: OperatorParts, what: Typed, overrides: Although = {}): boolean {
   const daemon = asks(parts.world.host(what.node));
   if (daemon === undefined) return false;
-  void command(parts, daemon, what, although).then(({ code, steps }) => {
+  void command(parts, daemon, what, overrides).then(({ code, steps }) => {
     if (code !== 'SUCCESS' && steps !== undefined) parts.refusals.set(what.node, steps);
   });
   return true;
@@ -54,23 +54,23 @@ function command(
   parts: OperatorParts,
   daemon: Daemon,
   what: Typed,
-  although: Although,
+  overrides: Although,
 ): Promise<CommandResult> {
   switch (what.kind) {
     case 'operator':
-      return commandService(parts, daemon, what, although);
+      return commandService(parts, daemon, what, overrides);
     case 'standby':
       return standby(parts, daemon, what);
     case 'restrict':
       return restrict(parts, daemon, what.node, restrictedKey(what.verb), { verb: what.verb });
     case 'reboot':
-      // The answer says only that the reboot begins, so no invariant asks for more.
+      // The result only confirms that the reboot has started, so there is nothing for an invariant to check.
       return daemon.restrict({ verb: 'reboot', node: nameOf(parts, what.target), who: 'root' });
     case 'fence':
       parts.shots.asked(what.target);
       return daemon.fence({ node: nameOf(parts, what.target), action: what.action });
     case 'confirm-down':
-      return confirmDown(parts, daemon, what, although);
+      return confirmDown(parts, daemon, what, overrides);
   }
 }
 
@@ -107,16 +107,16 @@ function standby(
 }
 
 async function restrict(
-  { words }: OperatorParts,
+  { words: directives }: OperatorParts,
   daemon: Daemon,
   node: number,
   key: string,
-  word: RestrictCommand,
+  request: RestrictCommand,
 ): Promise<CommandResult> {
-  const { verb } = word;
+  const { verb } = request;
   const begins = verb === 'standby' || verb === 'lock' || verb === 'maintenance-on';
-  const answered = words.restricted(node, key, begins);
-  const result = await daemon.restrict(word);
+  const answered = directives.restricted(node, key, begins);
+  const result = await daemon.restrict(request);
   answered(result);
   return result;
 }
@@ -126,15 +126,15 @@ function restrictedKey(verb: Of<'restrict'>['verb']): string {
 }
 
 async function confirmDown(
-  { world, words }: OperatorParts,
+  { world, words: directives }: OperatorParts,
   daemon: Daemon,
   { node, target }: Of<'confirm-down'>,
   { althoughPowerIsOn = false }: Although,
 ): Promise<CommandResult> {
   const host = world.host(target);
   const { losses, powered } = host;
-  const word = { node: host.name, who: 'operator', ...(althoughPowerIsOn && { althoughPowerIsOn }) };
-  const result = await daemon.confirmDown(word);
-  if (!powered && host.losses === losses && !host.powered) words.confirmed(node, target, result);
+  const request = { node: host.name, who: 'operator', ...(althoughPowerIsOn && { althoughPowerIsOn }) };
+  const result = await daemon.confirmDown(request);
+  if (!powered && host.losses === losses && !host.powered) directives.confirmed(node, target, result);
   return result;
 }

@@ -1,12 +1,12 @@
-/** A witness or ping target as a scenario sees it: in reach or not, and whether that changed. */
+/** Controls the reachability of a witness or ping target in a scenario. */
 
-/** Something outside the cluster that nodes ask: within reach or not. */
+/** A host outside the cluster that nodes query. */
 export interface Outsider {
-  /** Brings it in reach of `node` or out of it; without `node`, of all. True if that changed anything. */
+  /** Sets reachability from `node`, or by default from all nodes. Returns true if that changed anything. */
   setUp(up: boolean, node?: number): boolean;
 }
 
-/** Remembers who is cut off, to tell whether anything changed. */
+/** Tracks which nodes are cut off, in order to report whether a call changed anything. */
 export function outsider(exists: boolean, setUp: (up: boolean, node?: number) => void): Outsider {
   const down = new Set<number | 'all'>();
   return {

@@ -1,6 +1,6 @@
 /**
- * S9, checked on the nodes that others call up: a node whose daemon does not run neither becomes nor stays up for
- * another one, whatever recordings and unauthenticated peers say.
+ * Checks S9: no node may start or continue to consider a peer up while that peer's daemon is not running, regardless of
+ * replayed or unauthenticated datagrams.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -11,20 +11,20 @@ import type { Accuse } from './invariants.ts';
 export interface PeerInvariants {
   /** The daemon of that node reported an event. */
   told(node: number, event: ClusterEvent): void;
-  /** To be called now and then. */
+  /** Call this periodically. */
   look(): void;
 }
 
 export interface PeerInvariantsDeps {
   readonly config: () => ClusterConfig;
   readonly hosts: readonly SimHost[];
-  /** Longest time that a packet can be under way, late ones included. */
+  /** The maximum time that a packet can be in flight, including reordered packets. */
   readonly flight: () => Millis;
   readonly now: () => Millis;
   readonly report: Accuse;
 }
 
-/** Time for reading what waits in sockets after a standstill. */
+/** The time allowed for draining sockets after a stall. */
 const DRAIN_MS = 5_000;
 
 export function createPeerInvariants({
@@ -34,7 +34,7 @@ export function createPeerInvariants({
   now,
   report,
 }: PeerInvariantsDeps): PeerInvariants {
-  /** The observer's daemon that called a peer up, by observer and peer. */
+  /** The daemon that reported a peer as up, keyed by observer and peer. */
   const up = new Map<string, SimHost['daemon']>();
   const find = (id: number): SimHost | undefined => hosts.find((one) => one.id === id);
 
@@ -49,10 +49,10 @@ export function createPeerInvariants({
       up.set(key, observer.daemon);
       const { deadtime, keepalive } = config().heartbeat;
       const silent = now() - peer.lastLife;
-      // Earlier heartbeats of the peer may come late, or from a recording, as long as they echo a recent one of the
+      // Delayed or replayed heartbeats from the peer are acceptable as long as they echo a recent heartbeat from the
       // observer.
       if (silent > deadtime + keepalive + flight() && now() - observer.lastStill > DRAIN_MS)
-        report('S9', `node ${node} calls node ${peer.id} up, whose daemon has not run for ${silent} ms`);
+        report('S9', `node ${node} declared node ${peer.id} up, but its daemon has not run for ${silent} ms`);
     },
     look() {
       const { deadtime, initdead, restartHold } = config().heartbeat;
@@ -64,7 +64,7 @@ export function createPeerInvariants({
           if (silent <= longest || up.get(`${observer.id}/${peer.id}`) !== observer.daemon) continue;
           report(
             'S9',
-            `node ${observer.id} shows node ${peer.id} as up, whose daemon has not run for ${silent} ms`,
+            `node ${observer.id} still shows node ${peer.id} as up, but its daemon has not run for ${silent} ms`,
           );
         }
       }

@@ -1,6 +1,6 @@
 /**
- * The ping target of simulated hosts: all targets of cluster.xml at once, as if they were one router. The nodes answer
- * ping over the cluster's links.
+ * Simulates ping. All ping targets in cluster.xml behave as a single router. Nodes respond to ping over the cluster's
+ * links.
  */
 import type { Program } from './processes.ts';
 import type { Dice } from './random.ts';
@@ -17,11 +17,11 @@ export interface PingTarget {
 const FASTEST_MS = 1;
 const SLOWEST_MS = 10;
 /** How long `ping -W 1` waits for an answer. */
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 /** Time between two requests of `ping -i 0.2`. */
 const INTERVAL_MS = 200;
 
-/** `answers`: whether the node at that address replies to `by` now; undefined if the address is no node's. */
+/** `answers` returns whether the node at that address replies to `by`, or undefined if it is not a node. */
 export function createPingTarget(
   dice: Dice,
   answers: (by: number, address: string) => boolean | undefined,
@@ -31,15 +31,15 @@ export function createPingTarget(
     setUp: reach.setUp,
     program: (node) => (run) => {
       const address = run.command.args.at(-1) ?? '';
-      const interval = run.command.args.includes('-i') ? INTERVAL_MS : PATIENCE_MS;
+      const interval = run.command.args.includes('-i') ? INTERVAL_MS : TIMEOUT_MS;
       const request = (left: number): void => {
         if (left <= 0) run.exit(1);
         else if (answers(node, address) === true) run.after(FASTEST_MS, () => run.exit(0));
         else run.after(interval, () => request(left - interval));
       };
-      if (answers(node, address) !== undefined) request(PATIENCE_MS);
+      if (answers(node, address) !== undefined) request(TIMEOUT_MS);
       else if (reach.includes(node)) run.after(dice.between(FASTEST_MS, SLOWEST_MS), () => run.exit(0));
-      else run.after(PATIENCE_MS, () => run.exit(1));
+      else run.after(TIMEOUT_MS, () => run.exit(1));
     },
   };
 }

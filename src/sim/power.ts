@@ -1,7 +1,7 @@
 /**
- * The power of simulated hosts, the devices that switch it, and the fence agent that talks to them. A device carries out
- * what it was told even when the agent that told it is gone. It can be slow, fail, hang, want another password, say that
- * it has done what it has not, lie, restart, and go down with its host.
+ * Simulates host power, fence devices and the fence agent. A device executes a command even if the agent that sent it
+ * has exited. A device can be slow, fail, hang, reject the password, falsely report success, report the wrong power
+ * state, restart, or lose power together with its host.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -15,13 +15,13 @@ export interface Powered {
   readonly id: number;
   readonly name: string;
   readonly powered: boolean;
-  /** The host's socket has power, whether or not the host is switched on. */
+  /** Whether the host has mains power, regardless of whether it is powered on. */
   readonly mains: boolean;
   /** Identifies the daemon that runs on the host. */
   readonly daemon: object | undefined;
   /** The watchdog timer of the host's BMC; undefined while none runs. */
   bmcTimer(): BmcTimer | undefined;
-  /** `shot`: the fence device switched the host off; otherwise the mains are gone. */
+  /** `shot` means that the fence device powered the host off. Otherwise mains power is lost. */
   powerOff(how?: 'mains' | 'shot'): void;
   powerOn(): void;
 }
@@ -30,33 +30,33 @@ export interface Powered {
 export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => void) => void;
 
 export interface PowerWorld {
-  /** Sets how the device of that node behaves from now on; `late`: delay of a late one, silence of one that restarts. True if the mode changed. */
+  /** Sets a device's mode and returns true if it changed. `late` is the delay for `late` or the outage for `restarts`. */
   setMode(node: number, mode: DeviceMode, late?: Millis): boolean;
   /** Delay between the device's answer and its switch; 0 unless it is `late`. */
   lateness(node: number): Millis;
   mode(node: number): DeviceMode;
   /** Whether `by` can reach the device of `node`. True if that changed. */
   setPath(node: number, by: number, up: boolean): boolean;
-  /** The device of that node has been told to switch, and has not done it yet. */
+  /** Whether the node's device has a pending power command. */
   told(node: number): boolean;
-  /** Commands to the devices, in order, whether or not they were carried out: `off node1`. */
+  /** All commands sent to the devices, such as `off node1`, in order and whether or not they were executed. */
   readonly shots: readonly string[];
   /** The fence agent as that host runs it. */
   program(by: number): Program;
   timerReader(by: number): ReadTimer;
 }
 
-/** Told what fence devices do, for the invariants. */
+/** Observes the fence devices on behalf of the invariants. */
 export interface PowerWitness {
-  /** A host was told to go off; called at the instant the agent began. */
+  /** Called when an agent starts a power-off command. */
   fired(by: number, target: number): void;
-  /** The device of `target` switches it off, as an agent on `by` asked. */
+  /** The device of `target` is cutting the power at the request of an agent on `by`. */
   landed(by: number, target: number): void;
-  /** An agent read that the target is off, and it is. */
+  /** An agent has correctly read that the target is off. */
   readOff(target: number): void;
   /** From now on the target's device may read off although the host has power. */
   lies(target: number): void;
-  /** An agent on `by` has got such a reading, and the device has given that daemon no reason for doubt. */
+  /** An agent on `by` has read a false "off", and that daemon has no reason to distrust the device. */
   readFalseOff(by: number, target: number, isFence: boolean): void;
 }
 
@@ -71,21 +71,21 @@ const VERY_SLOW_MS = 7_000;
 const LONGEST_SWITCH_MS = 300;
 /** Time from the command to the switch of a late device, unless a scenario sets another. */
 const LATE_MS = 9_000;
-/** Time until an agent gives up a device that says nothing. */
-const SILENCE_MS = 3_000;
+/** The agent's timeout for a device that does not respond. */
+const TIMEOUT_MS = 3_000;
 /** How long a BMC that has restarted reports off and discards commands. */
 const WRONG_MS = 25_000;
 /** For this long after a power-off command, a silent BMC looks like one whose network port went down with the host. */
 const AFTER_COMMAND_MS = 65_000;
 
-/** Devices that tell nothing. */
+/** The modes in which a device returns no result. */
 const MUTE: readonly DeviceMode[] = ['hangs', 'fails', 'wrong-password'];
 
 const METADATA = `<resource-agent name="fence_sim"><parameters><parameter name="nodename"/></parameters><actions>
 <action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
 <action name="metadata"/></actions></resource-agent>`;
 
-interface Asked {
+interface AgentCall {
   readonly run: Run;
   readonly target: Powered;
   readonly by: number;
@@ -110,8 +110,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
   const delays = new Map<number, Millis>();
   const blocked = new Set<string>();
   const switching = new Set<number>();
-  const shots: string[] = [];
-  /** For each BMC that restarts: when it answers again, and the devices that each daemon has found silent. */
+  const commands: string[] = [];
+  /** For each restarting BMC, when it responds again and which devices each daemon has found unresponsive. */
   const restarts = new Map<
     number,
     { readonly backAt: Millis; readonly seenBy: Map<unknown, readonly string[]> }
@@ -133,8 +133,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     run.exit(target.powered ? 0 : 2, `Status: ${target.powered ? 'ON' : 'OFF'}\n`);
   }
 
-  /** Switches the power. The device does it even if the agent is gone, and may answer before it is done. */
-  function carryOut(
+  /** Switches the power. The device does so even if the agent has exited, and may reply before it has finished. */
+  function switchPower(
     run: Run,
     target: Powered,
     action: string,
@@ -157,18 +157,18 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     return blocked.has(`${by}>${target.id}`) || (mode(target.id) === 'shares-power' && !target.mains);
   }
 
-  /** Time that a device takes beyond the usual. */
+  /** The additional delay of a slow device. */
   function slowness(node: number): Millis {
     return mode(node) === 'slow' ? dice.between(SLOW_MS, VERY_SLOW_MS) : 0;
   }
 
   function act(run: Run, target: Powered, action: string, by: number): void {
-    const looks = action === 'status' || action === 'monitor';
+    const isQuery = action === 'status' || action === 'monitor';
     const restart = restarts.get(target.id);
     const isRestarting = restart !== undefined && timeline.now < restart.backAt;
     if (isRestarting || isSilent(by, target)) {
       const daemon = daemonOf(by);
-      run.after(SILENCE_MS, () => {
+      run.after(TIMEOUT_MS, () => {
         if (isRestarting && !wasCommanded(by, target.id))
           restart.seenBy.set(daemon, [...(restart.seenBy.get(daemon) ?? []), deviceOf(run)]);
         run.exit(1, '', 'Connection timed out\n');
@@ -177,26 +177,26 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     }
     if (action === 'off' && !MUTE.includes(mode(target.id)))
       commandedAt.set(`${by}>${target.id}`, timeline.now);
-    ANSWERS[mode(target.id)]({ run, target, by, action, looks });
+    BEHAVIORS[mode(target.id)]({ run, target, by, action, looks: isQuery });
   }
 
-  function lie({ run, target, by, looks }: Asked): void {
-    // Off may happen to be true.
-    if (looks && !target.powered) {
+  function lie({ run, target, by, looks: isQuery }: AgentCall): void {
+    // The host may really be off.
+    if (isQuery && !target.powered) {
       answer(run, target);
       return;
     }
-    if (looks && restarts.get(target.id)?.seenBy.get(daemonOf(by))?.includes(deviceOf(run)) !== true)
+    if (isQuery && restarts.get(target.id)?.seenBy.get(daemonOf(by))?.includes(deviceOf(run)) !== true)
       witness.readFalseOff(by, target.id, wasCommanded(by, target.id));
-    run.exit(looks ? 2 : 0, looks ? 'Status: OFF\n' : '');
+    run.exit(isQuery ? 2 : 0, isQuery ? 'Status: OFF\n' : '');
   }
 
-  const honest = (asked: Asked): void => {
-    if (asked.looks) answer(asked.run, asked.target);
-    else carryOut(asked.run, asked.target, asked.action, asked.by);
+  const honest = (call: AgentCall): void => {
+    if (call.looks) answer(call.run, call.target);
+    else switchPower(call.run, call.target, call.action, call.by);
   };
 
-  const ANSWERS: Readonly<Record<DeviceMode, (asked: Asked) => void>> = {
+  const BEHAVIORS: Readonly<Record<DeviceMode, (call: AgentCall) => void>> = {
     ok: honest,
     slow: honest,
     'shares-power': honest,
@@ -205,17 +205,17 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     'wrong-password': ({ run }) => run.exit(1, '', 'Unable to connect/login to fencing device\n'),
     lies: lie,
     restarts: lie,
-    late({ run, target, looks, action, by }) {
-      if (looks) return answer(run, target);
+    late({ run, target, looks: isQuery, action, by }) {
+      if (isQuery) return answer(run, target);
       const took = delays.get(target.id) ?? LATE_MS;
-      carryOut(run, target, action, by, took);
+      switchPower(run, target, action, by, took);
       if (took > LONGEST_SWITCH_MS) run.exit(0);
     },
-    'reads-on': ({ run, target, looks, action, by }) => {
-      if (looks) run.exit(0, 'Status: ON\n');
-      else carryOut(run, target, action, by);
+    'reads-on': ({ run, target, looks: isQuery, action, by }) => {
+      if (isQuery) run.exit(0, 'Status: ON\n');
+      else switchPower(run, target, action, by);
     },
-    'does-nothing': ({ run, target, looks }) => (looks ? answer(run, target) : run.exit(0)),
+    'does-nothing': ({ run, target, looks: isQuery }) => (isQuery ? answer(run, target) : run.exit(0)),
   };
 
   return {
@@ -238,15 +238,15 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       return was !== up;
     },
     told: (node) => switching.has(node),
-    shots,
+    shots: commands,
     timerReader: (by) => (node, answer) => {
       const target = hosts().find(({ id }) => id === node);
       if (target === undefined || isSilent(by, target) || [...MUTE, 'restarts'].includes(mode(node))) {
-        timeline.after(SILENCE_MS, () => answer(undefined));
+        timeline.after(TIMEOUT_MS, () => answer(undefined));
         return;
       }
       timeline.after(dice.between(1, SLOWEST_MS), () => {
-        // The answer is as old as its way back is long.
+        // The reading ages while the reply is in transit.
         const timer = target.bmcTimer();
         timeline.after(dice.between(1, FASTEST_MS) + slowness(node), () => answer(timer));
       });
@@ -262,7 +262,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       if (action === 'metadata') return run.exit(0, METADATA);
       const target = hosts().find(({ name }) => name === given.get('nodename'));
       if (target === undefined) return run.exit(1, '', 'no such plug\n');
-      if (action !== 'status' && action !== 'monitor') shots.push(`${action} ${target.name}`);
+      if (action !== 'status' && action !== 'monitor') commands.push(`${action} ${target.name}`);
       if (action === 'off' || action === 'reboot') witness.fired(by, target.id);
       const more = slowness(target.id);
       run.after(dice.between(FASTEST_MS, SLOWEST_MS) + more, () => act(run, target, action, by));

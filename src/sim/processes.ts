@@ -1,6 +1,6 @@
 /**
- * The programs that run on a simulated host. They outlive the daemon that started them, as real ones do, and end with
- * the power. What they do is a function over the world's time.
+ * The processes on a simulated host. Like real ones, they outlive the daemon that started them and end on power loss.
+ * Each program is a function that runs in simulated time.
  */
 import type { Cancel, Command, CommandOutcome, Commands, ProcessId } from '#src/host/ports.ts';
 import { HostError } from '#src/host/ports.ts';
@@ -8,14 +8,14 @@ import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { Standstill } from './standstill.ts';
 
-/** A program plans its work with `run.after` and ends with `run.exit`. What a killed one had planned is dropped. */
+/** A program schedules work with `run.after` and ends with `run.exit`. Killing it drops its scheduled work. */
 export type Program = (run: Run) => void;
 
 export interface Run {
   readonly command: Command;
   after(delay: number, fn: () => void): void;
   exit(code: number, stdout?: string, stderr?: string): void;
-  /** `fn` is called when the program is killed before its end. */
+  /** Registers a callback for when the program is killed. */
   onKill(fn: () => void): void;
 }
 
@@ -24,9 +24,9 @@ export interface Processes {
   spawn(command: Command, ended: (outcome: CommandOutcome) => void): ProcessId | undefined;
   kill(process: ProcessId): boolean;
   alive(process: ProcessId): boolean;
-  /** The power went: all end, and nobody is told. */
+  /** Terminates all processes without notifying their callers. */
   powerLost(): void;
-  /** /proc: the pids, and the two files of each that the daemon reads. */
+  /** Simulates /proc: the PIDs, and the two files per process that the daemon reads. */
   list(): readonly string[];
   read(path: string): Uint8Array | undefined;
 }
@@ -37,7 +37,7 @@ interface Living {
   end(outcome: CommandOutcome | undefined): void;
 }
 
-/** `host`: while it stands still, its programs do, too. */
+/** Programs stall while `host` is stalled. */
 export function createProcesses(
   timeline: Timeline,
   programs: ReadonlyMap<string, Program>,
@@ -70,7 +70,7 @@ export function createProcesses(
         }),
       );
     };
-    // The program begins only when the caller knows its id.
+    // The program starts only after the caller has received its ID.
     later(0, () =>
       program({
         command,
@@ -127,7 +127,7 @@ export function createCommands(
   life: Life,
   follow: Follow = () => undefined,
 ): Commands {
-  /** Node keeps a signal that is listened to, and with it all that its listener knows. */
+  /** Listeners must be removed, because Node keeps a signal with listeners alive along with their closures. */
   const listening = new Set<() => void>();
   life.onEnd(() => {
     for (const leave of listening) leave();
@@ -168,19 +168,21 @@ export function createCommands(
     follow(program, line, ended) {
       const followed = follow(program.file, (text) => life.enter(() => line(text)));
       if (followed !== undefined) return followed;
-      return timeline.after(0, () => life.enter(() => ended('a simulated host follows nothing')));
+      return timeline.after(0, () => life.enter(() => ended('a simulated host cannot follow this program')));
     },
     dial(_path, _hear, ended) {
-      const end = timeline.after(0, () => life.enter(() => ended('nothing listens on a simulated host')));
+      const end = timeline.after(0, () =>
+        life.enter(() => ended('a simulated host has no listening sockets')),
+      );
       return { send: () => {}, end };
     },
-    launch: () => Promise.reject(new HostError('ENOSYS', 'a simulated host launches nothing')),
+    launch: () => Promise.reject(new HostError('ENOSYS', 'a simulated host cannot launch programs')),
     alive: (process) => processes.alive(process),
     groupAlive: (process) => processes.alive(process),
     signalGroup: (process) => processes.kill(process),
   };
 }
 
-function text(words: string): Uint8Array {
-  return new TextEncoder().encode(words);
+function text(content: string): Uint8Array {
+  return new TextEncoder().encode(content);
 }

@@ -1,4 +1,4 @@
-/** Random numbers that are the same for the same seed: the only source of chance in a simulated world. Not for keys. */
+/** A seeded random number generator, the simulator's only source of randomness. It must not be used for keys. */
 import type { Random } from '#src/host/ports.ts';
 
 export interface Dice extends Random {
@@ -8,13 +8,13 @@ export interface Dice extends Random {
   chance(probability: number): boolean;
   /** One of the choices; throws when there is none. */
   pick<T>(choices: readonly T[]): T;
-  /** A further source, so that what one part of the world asks for does not shift what another gets. */
+  /** Creates an independent generator, so that draws by one component do not affect another. */
   fork(): Dice;
 }
 
 /** xorshift32 (Marsaglia, 2003); good enough to vary a scenario. */
 export function createDice(seed: number): Dice {
-  // Neighbouring seeds must not begin alike.
+  // Adjacent seeds must not produce similar initial values.
   let state = Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) | 0 || 1;
 
   function next(): number {

@@ -1,12 +1,12 @@
-/** Which nodes reach something outside the cluster (the ping target, the witness), over cables that are no links. */
+/** Tracks which nodes can reach the ping target or the witness, independently of the heartbeat links. */
 
 export interface Reach {
-  /** Brings it in reach of `node`, or out of it; without `node`, of all nodes. */
+  /** Sets reachability from `node`, or by default from all nodes. */
   setUp(up: boolean, node?: number): void;
   includes(node: number): boolean;
 }
 
-/** At first all nodes reach it. */
+/** Initially, the target is reachable from all nodes. */
 export function createReach(): Reach {
   const cutOff = new Set<number>();
   let isUp = true;

@@ -1,9 +1,9 @@
-/** The order of stops: nothing is stopped on a node while something that depends on it (hard) is active there. */
+/** Checks the stop order: a service must not stop on a node while one of its hard dependents is active there. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Invariants } from './invariants.ts';
 
 export interface RelationInvariants {
-  /** A stop ended the last resource of the service on that node. */
+  /** Called when the service's last resource on that node has been stopped. */
   stoppedThere(service: string, node: number): void;
 }
 
@@ -15,11 +15,14 @@ export function createRelationInvariants(
     stoppedThere(id, node) {
       const service = services.find((one) => one.id === id);
       if (service === undefined) return;
-      for (const { id: above, depend, dependMode } of services) {
+      for (const { id: dependent, depend, dependMode } of services) {
         const depends =
           dependMode === 'hard' && depend.some((name) => name === id || name === service.instanceOf);
-        if (depends && where(above).includes(node))
-          report('order', `${id} was stopped on node ${node} beneath ${above}, which is active there`);
+        if (depends && where(dependent).includes(node))
+          report(
+            'order',
+            `${id} was stopped on node ${node} while its dependent ${dependent} is active there`,
+          );
       }
     },
   };

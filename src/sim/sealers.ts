@@ -1,7 +1,7 @@
 /**
- * The sealers of one simulated world. Encrypting and decoding would be most of a run's work, so a datagram refers to
- * its plain text and its key, and is really encrypted only when an intruder looks at its bytes. Anything else (noise, a
- * changed copy, another key's) meets the real sealer.
+ * The sealers of a simulated world. Encryption and decoding would dominate the run time, so a datagram only references
+ * its plaintext and key, and is encrypted only when an intruder inspects it. All other input (noise, altered copies,
+ * foreign keys) goes through the real sealer.
  */
 import { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -9,9 +9,9 @@ import { createSealer, type Sealer } from '#src/wire/seal.ts';
 
 export interface SharedSealers {
   readonly make: typeof createSealer;
-  /** Decodes a heartbeat once for all that hear it. */
+  /** Decodes each heartbeat only once for all receivers. */
   readonly readHeartbeat: typeof decodeHeartbeat;
-  /** Plain text and really encrypted bytes of a datagram; undefined for anything that was not sealed here. */
+  /** Returns the plaintext and real ciphertext of a datagram, or undefined if it was not created here. */
   reveal(packet: Uint8Array): { readonly plain: Uint8Array; readonly bytes: Uint8Array } | undefined;
 }
 
@@ -21,9 +21,9 @@ interface Token {
   readonly real: Sealer;
 }
 
-/** Datagrams carry their token as a property: there are too many of them for a WeakMap. */
+/** The token is a property because there are too many datagrams for a WeakMap. */
 type Sealed = Uint8Array & { token?: Token };
-type Said = Uint8Array & { heartbeat?: { readonly heard: ReturnType<typeof decodeHeartbeat> } };
+type Plaintext = Uint8Array & { heartbeat?: { readonly heard: ReturnType<typeof decodeHeartbeat> } };
 
 /** Bytes that sealing adds, see seal.ts: 16 before the plain text, 16 after it. */
 const FRAME_BYTES = 32;
@@ -34,7 +34,7 @@ const LONGEST_BYTES = 65_536;
 export function createSharedSealers(): SharedSealers {
   const blanks = new Map<number, ArrayBuffer>();
 
-  /** Bytes that all datagrams with that key share: nobody reads anything of them but the key's id. */
+  /** A buffer shared by all datagrams with that key. Only the key ID is ever read from it. */
   function blank(keyId: number): ArrayBuffer {
     const known = blanks.get(keyId);
     if (known !== undefined) return known;
@@ -68,7 +68,7 @@ export function createSharedSealers(): SharedSealers {
   };
   return {
     make,
-    readHeartbeat(plain: Said) {
+    readHeartbeat(plain: Plaintext) {
       plain.heartbeat ??= { heard: decodeHeartbeat(plain) };
       return plain.heartbeat.heard;
     },

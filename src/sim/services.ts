@@ -1,6 +1,6 @@
 /**
- * Services as objects of a simulated world, the program that starts, stops and looks at them, and the agent through
- * which a daemon uses it. A test can make a service misbehave on a node.
+ * Simulated services, the program that starts, stops and monitors them, and the agent that calls that program. Tests
+ * can inject faults for a service on a node.
  */
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
@@ -19,18 +19,18 @@ export interface Manners {
 }
 
 export interface ServiceWorld {
-  /** Sets how the service's operations go on that node from now on, or those of one resource, if that is named. */
+  /** Sets the behavior of the service's operations on that node, optionally for one resource only. */
   behave(service: string, node: number, how: Manners, resource?: string): void;
   manners(service: string, node: number): Manners;
-  /** A running service dies by itself, or only that resource of it. */
+  /** Crashes a running service, or only that resource. */
   crash(service: string, node: number, resource?: string): void;
-  /** Somebody migrates a guest without Picket. False when it migrates already, or the target has a copy of it. */
+  /** Migrates a guest without Picket. Returns false if it is already migrating or the target has a copy. */
   moveByHand(service: string, node: number, to: number): boolean;
   /** Nodes on which a complete copy of the guest waits to be resumed. */
   copiesOf(service: string): readonly number[];
   /** An operator starts the service, or one resource, without Picket. False if it is active there already. */
   startManually(service: string, node: number, resource?: string): boolean;
-  /** An operator stops the service on that node by hand. */
+  /** An operator manually stops the service on that node. */
   cleanUp(service: string, node: number): void;
   /** Starts that were begun, in order: `service@node`. */
   readonly starts: readonly string[];
@@ -39,50 +39,49 @@ export interface ServiceWorld {
   active(service: string, node: number): ReadonlyMap<string, string>;
   /** The program that the agents on that node run. */
   program(node: number): Program;
-  /** Everything that ran there ended with the power. */
+  /** Terminates all services on a node that has lost power. */
   powerLost(node: number): void;
 }
 
-/** Told what really happens to services. */
+/** Observes the real state changes of services. */
 export interface ServiceWitness {
-  /** A start begins. */
   startBegins(service: string, node: number): void;
-  /** A stop has ended the last of it there. */
+  /** A stop has ended the service's last resource on that node. */
   stoppedThere(service: string, node: number): void;
-  /** The service became active on the node with its first resource, or is not any more with its last. */
+  /** The service's first resource on the node has started, or its last one has stopped. */
   activeChanged(service: string, node: number, is: boolean): void;
   /** A stop failed, and the service may still run. */
   stopFailed(): void;
-  /** The guest runs on that node now, and no daemon was asked. */
+  /** The guest has moved to that node without Picket's involvement. */
   movedByHand(service: string, node: number): void;
-  /** An operator has ended by hand whatever of the service ran there. */
+  /** An operator has manually stopped all remaining resources of the service on that node. */
   cleanedUp(service: string, node: number): void;
   /** Whether the disks of a guest can be written on that node. */
   hasDisks(service: string, node: number): boolean;
 }
 
-/** Makes the guests of that world; `acts` are for them alone. */
+/** Creates the world's guests. `acts` is for their exclusive use. */
 export type MakeGuests = (acts: Pick<GuestParts, 'runOn' | 'die'>) => Guests;
 
-/** What QEMU says of a device that is Secondary. */
+/** QEMU's error for a device that is Secondary. */
 export const READ_ONLY = 'Could not open the disk: Read-only file system';
 export const SERVICE_PROGRAM = 'sim-service';
 /** Exit code of a monitor that found nothing (OCF's number). */
 const NOT_RUNNING = 7;
-/** Exit code of a monitor that found a guest on its way. */
+/** The exit code of a monitor that finds a migrating guest. */
 const BUSY = 3;
-/** Exit code of any look at what only a reset mends, and of its stop. */
+/** The exit code of a monitor or stop for a resource that only a reset can recover. */
 const WITHDRAWN = 4;
-const GIVEN_UP = 'the kernel has given it up: only a reset mends that';
+const WITHDRAWN_MESSAGE = 'withdrawn by the kernel; the host must be reset';
 /** Output of a monitor on the source of a successful migration. */
 const HAS_LEFT = 'migrated';
 const BUSY_MS = 200;
 /** Additional time of a slow operation, within the agents' deadlines. */
 const SLOW_MS = 4_000;
-const SLOW_LOOK_MS = 2_000;
+const SLOW_MONITOR_MS = 2_000;
 const RESUME_MS = 5;
 
-/** `ids`: names of the resources of each service. */
+/** `ids` maps each service to its resource names. */
 export function createServiceWorld(
   invariants: Invariants,
   dice: Dice,
@@ -107,7 +106,7 @@ export function createServiceWorld(
     if (before !== after) witness.activeChanged(service, node, after);
   }
 
-  /** A migrated guest keeps the attributes that it was started with, whatever cluster.xml says meanwhile. */
+  /** A migrated guest keeps the attributes that it was started with, even if cluster.xml has changed. */
   function runOn({ service, resource, node }: Guest, to: number): void {
     attributes.set(`${service}@${to}/${resource}`, attributes.get(`${service}@${node}/${resource}`) ?? '');
     setActive(service, to, true, resource);
@@ -123,7 +122,7 @@ export function createServiceWorld(
     for (const resource of known.get(service) ?? []) setActive(service, node, false, resource);
   }
 
-  /** Waits while a guest is on its way from or to the node. */
+  /** Waits while a guest is migrating to or from the node. */
   function settled(run: Run, service: string, node: number, then: () => void): void {
     if (guests.isBusy(service, node)) run.after(BUSY_MS, () => settled(run, service, node, then));
     else then();
@@ -142,21 +141,21 @@ export function createServiceWorld(
     run.onKill(over);
     if (manner === 'hang') return;
     run.after(dice.between(20, 300) + (manner === 'slow' ? SLOW_MS : 0), () => {
-      const against = guests.hasCopy(service, node)
+      const error = guests.hasCopy(service, node)
         ? 'Domain is already active'
         : witness.hasDisks(service, node)
           ? undefined
           : READ_ONLY;
-      if (against !== undefined) {
+      if (error !== undefined) {
         over();
-        run.exit(1, '', against);
+        run.exit(1, '', error);
         return;
       }
       // A start that fails may still have started the resource.
       if (manner !== 'fail' || dice.chance(0.5)) setActive(service, node, true, resource);
       run.after(dice.between(0, 50), () => {
         over();
-        run.exit(manner === 'fail' ? 1 : 0, '', manner === 'fail' ? 'it does not start' : '');
+        run.exit(manner === 'fail' ? 1 : 0, '', manner === 'fail' ? 'simulated start failure' : '');
       });
     });
   }
@@ -175,17 +174,17 @@ export function createServiceWorld(
     run.after(dice.between(20, 200) + (manner === 'slow' ? SLOW_MS : 0), () => {
       if (isWithdrawn(service, node, resource)) {
         failed();
-        run.exit(WITHDRAWN, '', GIVEN_UP);
+        run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
       if (manner === 'fail') {
         failed();
-        run.exit(1, '', 'it does not stop');
+        run.exit(1, '', 'simulated stop failure');
         return;
       }
       if (guests.isNeeded(service, node)) {
         failed();
-        run.exit(1, '', 'the guest runs elsewhere, and its memory is still here');
+        run.exit(1, '', 'the guest is running on another host but still needs memory on this one');
         return;
       }
       const ran = invariants.where(service).includes(node);
@@ -214,21 +213,21 @@ export function createServiceWorld(
   function probePassively(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') return;
-    if (manner === 'fail') run.exit(1, '', 'it cannot be told');
-    else if (guests.isBusy(service, node)) run.exit(BUSY, '', 'the guest is on its way');
+    if (manner === 'fail') run.exit(1, '', 'simulated monitor failure');
+    else if (guests.isBusy(service, node)) run.exit(BUSY, '', 'the guest is migrating');
     else run.exit(invariants.isActive(service, node, resource) ? 0 : NOT_RUNNING);
   }
 
-  function look(run: Run, service: string, node: number, resource: string): void {
+  function monitor(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') return;
     if (manner === 'fail') {
-      run.exit(1, '', 'it cannot be told');
+      run.exit(1, '', 'simulated monitor failure');
       return;
     }
-    run.after(dice.between(5, 30) + (manner === 'slow' ? SLOW_LOOK_MS : 0), () => {
+    run.after(dice.between(5, 30) + (manner === 'slow' ? SLOW_MONITOR_MS : 0), () => {
       if (guests.isBusy(service, node)) {
-        run.exit(BUSY, '', 'the guest is on its way');
+        run.exit(BUSY, '', 'the guest is migrating');
         return;
       }
       if (guests.hasCopy(service, node)) {
@@ -236,7 +235,7 @@ export function createServiceWorld(
         return;
       }
       if (isWithdrawn(service, node, resource)) {
-        run.exit(WITHDRAWN, '', GIVEN_UP);
+        run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
       const here = invariants.isActive(service, node, resource);
@@ -290,7 +289,7 @@ export function createServiceWorld(
     program: (node) => (run) => {
       const [op = '', service = '', resource = ids.get(service)?.[0] ?? '', , target = ''] = run.command.args;
       const guest = { service, resource, node };
-      if (op === 'monitor') look(run, service, node, resource);
+      if (op === 'monitor') monitor(run, service, node, resource);
       else if (op === 'probe-passively') probePassively(run, service, node, resource);
       else if (op === 'start') settled(run, service, node, () => start(run, service, node, resource));
       else if (op === 'prepare') run.after(dice.between(5, 50), () => run.exit(0));
@@ -316,11 +315,11 @@ export function createServiceWorld(
   };
 }
 
-/** The agent of the type `sim`: a resource is an object of the simulated world. */
+/** The agent for resources of type `sim`. */
 export const simAgent: Agent = {
   type: 'sim',
   aliases: [],
-  summary: 'an object of a simulated world',
+  summary: 'a simulated resource',
   attributes: [],
   openAttributes: true,
   timing: {
@@ -346,7 +345,7 @@ export const simAgent: Agent = {
       : { status: 'unknown', reason: outcome.stderr };
   },
   objection: async ({ resource, nodeName }) =>
-    resource.attributes['own'] === nodeName ? 'it is the own of this host' : undefined,
+    resource.attributes['own'] === nodeName ? 'the resource belongs to this host' : undefined,
 };
 
 function call(
@@ -366,7 +365,7 @@ function call(
   return ports.commands.run({ file: program, args, env: {}, timeout }, cancel);
 }
 
-/** `target`: the name of the host to which a guest migrates. `program`: the one that does it. */
+/** `target` is the destination host of a migration. `program` overrides the program to run. */
 export async function change(
   operation: Operation,
   op: 'start' | 'stop' | 'prepare' | 'migrate' | 'migrate-paused' | 'resume' | 'abort',

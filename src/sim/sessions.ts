@@ -1,6 +1,6 @@
 /**
- * Sessions of a simulated host: ordered frames between two daemons over one link. While the link is cut, frames wait, as
- * TCP's do; after BREAK_MS both ends give up. A host without power says nothing; a killed daemon's kernel closes.
+ * Simulated sessions, which deliver ordered frames between two daemons over one link. As with TCP, frames wait while the
+ * link is cut, and both ends give up after BREAK_MS. Killing a daemon closes its connections, but a power loss does not.
  */
 import { type Address, type Connection, HostError, type Psk, type Sessions } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
@@ -17,16 +17,16 @@ interface Listener {
 /** Every listening address of the world. */
 export type ListenerTable = Map<string, Listener>;
 
-/** How long TCP and its keepalives take to give up a connection that nothing comes through. */
+/** The time until TCP keepalives abort a blocked connection. */
 const BREAK_MS = 15_000;
-/** How often waiting frames are sent again. */
+/** The retransmission interval. */
 const RESEND_MS = 200;
 
 export interface SessionWorld {
   readonly timeline: Timeline;
   readonly network: Network;
   readonly listeners: ListenerTable;
-  /** The kernel of that host answers: it has power and does not stand still. */
+  /** Whether the host's kernel responds, which requires that it has power and is not stalled. */
   readonly answers: (node: number) => boolean;
   /** A daemon hands a frame to its kernel. */
   readonly sent: (node: number, frame: Uint8Array) => void;
@@ -36,7 +36,7 @@ export interface SessionWorld {
 
 export interface OpenConnection {
   readonly nodes: readonly [number, number];
-  /** Ends the connection, and tells both ends. */
+  /** Closes the connection and notifies both ends. */
   reset(reason: string): void;
 }
 
@@ -69,14 +69,14 @@ export function createSessions(world: SessionWorld, node: number, life: Life): S
         network.passes(node, there.node, here.link) &&
         network.passes(there.node, node, here.link);
       const { promise, resolve, reject } = Promise.withResolvers<Connection>();
-      const fail = (code: string, words: string): void =>
-        life.enter(() => reject(refusal(code, words)), 'input');
+      const fail = (code: string, message: string): void =>
+        life.enter(() => reject(refusal(code, message)), 'input');
       const refused = here && network.interfaces.errorOf(node, here.link, 'connect');
       if (refused !== undefined) {
         timeline.after(network.delay(), () => fail(refused, `cannot connect to ${remote.host}: ${refused}`));
         return promise;
       }
-      const timedOut = (): void => fail('ETIMEDOUT', `no answer from ${remote.host}`);
+      const timedOut = (): void => fail('ETIMEDOUT', `no response from ${remote.host}`);
       if (!reachable) {
         timeline.after(timeout, timedOut);
         return promise;
@@ -85,11 +85,11 @@ export function createSessions(world: SessionWorld, node: number, life: Life): S
       timeline.after(took, () => {
         if (life.over) return;
         const listener = listeners.get(keyOf(remote));
-        if (listener === undefined) return fail('ECONNREFUSED', `${remote.host} refused`);
-        // The kernel takes the connection, but a daemon that stands still does not answer the handshake.
+        if (listener === undefined) return fail('ECONNREFUSED', `${remote.host} refused the connection`);
+        // The kernel accepts the connection, but a stalled daemon does not complete the handshake.
         if (listener.life.still || life.still) return void timeline.after(timeout - took, timedOut);
         if (!listener.psks().some((known) => samePsk(psk, known)))
-          return fail('EKEY', 'the two nodes hold different keys');
+          return fail('EKEY', 'the two nodes have different keys');
         const link = here.link;
         const [near, far] = connect(world, link, { node, life, peer: remote }, { ...listener, peer: from });
         resolve(near);
@@ -124,13 +124,13 @@ function connect(world: SessionWorld, link: number, a: End, b: End): readonly [C
     },
   };
   /** Watches for a path that stays blocked. */
-  const look = (): void => {
+  const checkPath = (): void => {
     const clear = passes(a, b) && passes(b, a);
     if (clear) broken?.();
     if (clear) broken = undefined;
-    else broken ??= timeline.after(BREAK_MS, () => open.reset('nothing came through any more'));
+    else broken ??= timeline.after(BREAK_MS, () => open.reset('connection timed out'));
   };
-  const unwatch = network.onChange(look);
+  const unwatch = network.onChange(checkPath);
   const forget = (): void => {
     dead = true;
     unwatch();
@@ -144,20 +144,20 @@ function connect(world: SessionWorld, link: number, a: End, b: End): readonly [C
       pumping = true;
       timeline.after(network.delay(), () => {
         if (dead) return;
-        // A host without power sends nothing again.
+        // A host without power does not retransmit.
         if (!passes(start, end) && start.life.over && start.life.abrupt) return;
         if (!passes(start, end)) return void timeline.after(RESEND_MS, pump);
         const next = from.outbox[0];
-        // A long segment gets lost and is sent again, with all that is behind it. TCP goes on so for a quarter of an hour.
+        // A dropped large segment blocks everything behind it. TCP retransmits it for about 15 minutes.
         if (next instanceof Uint8Array && !network.fits(link, Math.min(next.length, HOST_MTU)))
           return void timeline.after(RESEND_MS, pump);
         const item = from.outbox.shift();
         if (item === 'close') {
           forget();
-          return to.ended('the other side closed the connection');
+          return to.ended('connection closed by peer');
         }
-        // The other daemon is gone: the kernel there resets the connection.
-        if (item !== undefined && end.life.over) return from.ended('the other side reset the connection');
+        // The remote daemon has exited, so its kernel resets the connection.
+        if (item !== undefined && end.life.over) return from.ended('connection reset by peer');
         if (item !== undefined) to.arrived(item);
         pumping = from.outbox.length > 0;
         if (pumping) pump();
@@ -167,7 +167,7 @@ function connect(world: SessionWorld, link: number, a: End, b: End): readonly [C
       if (!pumping) pump();
     });
     start.life.onEnd(() => {
-      if (start.life.abrupt) return look();
+      if (start.life.abrupt) return checkPath();
       from.outbox.push('close');
       if (!pumping) pump();
     });
@@ -212,17 +212,17 @@ function createEnd({ life, peer }: End, sent: (frame: Uint8Array) => void): Side
       receive = take;
       for (const frame of early.splice(0)) take(frame);
     },
-    onClose(tell) {
-      closed = tell;
+    onClose(callback) {
+      closed = callback;
       const reason = over;
-      if (reason !== undefined) queueMicrotask(() => tell(reason));
+      if (reason !== undefined) queueMicrotask(() => callback(reason));
     },
     close() {
       if (over !== undefined || life.over) return;
       outbox.push('close');
       queued();
       closedHere = true;
-      ended('closed on this side');
+      ended('connection closed locally');
     },
   };
   return {
@@ -243,11 +243,11 @@ function createEnd({ life, peer }: End, sent: (frame: Uint8Array) => void): Side
   };
 }
 
-/** An error without a stack trace: dials fail all the time, and a trace costs more than the dial. */
-function refusal(code: string, words: string): HostError {
+/** Omits the stack trace, because connection attempts fail often and a trace costs more than the attempt. */
+function refusal(code: string, message: string): HostError {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
-  const error = new HostError(code, words);
+  const error = new HostError(code, message);
   Error.stackTraceLimit = stackTraceLimit;
   return error;
 }

@@ -1,18 +1,18 @@
 /**
- * A host or a daemon that stands still: what is due for it meanwhile waits, and happens when it goes on. Timers go first
- * then, as in a real event loop, after them what came in from outside.
+ * Stalls a host or a daemon. Events are queued during the stall and delivered when it ends. As in a real event loop,
+ * timers run before external input.
  */
 import type { Clock } from '#src/host/ports.ts';
 
 export interface Standstill {
   readonly still: boolean;
-  /** Runs `fn` now, or when the standstill ends. */
+  /** Runs `fn` now, or when the stall ends. */
   pass(fn: () => void, what?: 'timer' | 'input'): void;
-  /** As `pass`, but what does not fit in the socket's buffer is lost. */
+  /** Like `pass`, but drops packets that overflow the socket buffer. */
   packet(fn: () => void): void;
   begin(): void;
   end(): void;
-  /** Power is gone: what waited is dropped. */
+  /** Drops all queued events after a power loss. */
   forget(): void;
 }
 
@@ -33,8 +33,8 @@ export function createStandstill(timeline: Pick<Clock, 'after'>): Standstill {
     packets = 0;
   }
 
-  /** Power may be lost in the very instant in which the host goes on. */
-  function goOn(fn: () => void, what?: 'input'): void {
+  /** Power may be lost at the very instant when the host resumes. */
+  function resume(fn: () => void, what?: 'input'): void {
     const before = losses;
     timeline.after(0, () => {
       if (losses === before) gate.pass(fn, what);
@@ -63,8 +63,8 @@ export function createStandstill(timeline: Pick<Clock, 'after'>): Standstill {
       const late = timers;
       const waiting = inputs;
       clear();
-      for (const fn of late) goOn(fn);
-      for (const fn of waiting) goOn(fn, 'input');
+      for (const fn of late) resume(fn);
+      for (const fn of waiting) resume(fn, 'input');
     },
     forget() {
       losses++;

@@ -1,6 +1,6 @@
 /**
- * S3 and S4, checked on the disks: a node that starts something must be entitled to by what the members have stored,
- * and no epoch may mean two views. Epochs are compared by epochs.ts, so that a wrong comparison in a daemon shows.
+ * Checks S3 and S4 on the disks. Every start must be authorized by the state that the members have stored, and no epoch
+ * may identify two views. Epochs are compared with epochs.ts, so that a bug in the daemon's comparison is detected.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -15,13 +15,13 @@ import type { Accuse } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 
 export interface ViewInvariants {
-  /** To be called after every step. */
+  /** Call this after every step. */
   look(): void;
-  /** An agent is about to start the service on that node. `excused`: the start is noted, and not judged. */
+  /** An agent is about to start the service on that node. If `excused`, the start is recorded but not checked. */
   startBegins(service: string, node: number, excused: boolean): void;
   /** The service has migrated to that node, which is its owner from now on as if it had been started there. */
   comesTo(service: string, node: number): void;
-  /** Reason why that node may not fence the target (L2); undefined when it may. */
+  /** Returns the reason if the node may not fence the target (L2). */
   weakness(node: number, target: number): string | undefined;
   /** Number of active views so far that differ from the one before on their node. */
   readonly changes: number;
@@ -38,18 +38,18 @@ export interface ViewInvariantsDeps {
 
 interface Seen {
   readonly daemon: SimHost['daemon'];
-  /** Last view that was active in this run of the daemon, and since when it is not any more. */
+  /** The last view that was active in this run of the daemon. */
   readonly view: View | undefined;
   readonly endedAt: Millis | undefined;
 }
 
-/** Time after the end of a view in which an order accepted in it may begin: it waits for a probe in progress. */
+/** An accepted command may start this long after its view ends, because it waits for a probe in progress. */
 const ACCEPTED_MS = 6_000;
 
 /** Longest time that the start of one resource takes, unless it fails. */
 const ONE_START_MS = 6_000;
 
-/** Standings of nodes of which nothing proves what they run. */
+/** The standings of nodes that may be running anything. */
 const UNPROVEN: readonly NodeStanding[] = ['lost', 'held'];
 
 function recordOf(state: DurableState | 'damaged' | undefined, key: string): LedgerRecord | undefined {
@@ -57,8 +57,8 @@ function recordOf(state: DurableState | 'damaged' | undefined, key: string): Led
 }
 
 /**
- * The record of a member is at least as new as the starting node's own one. Such a member had stored the start before,
- * as changes are stored in order, and the node checks its own entry before it obeys.
+ * Whether a member's record is at least as new as the starting node's. Such a member has stored the start, because
+ * changes are stored in order and the node checks its own entry before it executes a command.
  */
 function follows(record: LedgerRecord | undefined, own: LedgerRecord | undefined): boolean {
   if (record === undefined || own === undefined) return false;
@@ -86,11 +86,11 @@ export function createViewInvariants({
     const before = byEpoch.get(key);
     if (before === undefined) byEpoch.set(key, { members: members.join(), coordinator: undefined });
     else if (before.members !== members.join())
-      report('S4', `epoch ${key} means members ${before.members} and, on node ${node}, ${members.join()}`);
+      report('S4', `epoch ${key} has members ${before.members}, but ${members.join()} on node ${node}`);
     if (last !== undefined && compareEpochs(view.epoch, last.epoch) <= 0)
       report('S4', `node ${node} went from epoch ${showEpoch(last.epoch)} back to ${key}`);
     if (!view.members.some(({ id }) => id === node))
-      report('S4', `node ${node} has a view active that it is no member of: ${key}`);
+      report('S4', `node ${node} is not a member of its active view ${key}`);
   }
 
   function quorate(view: View): boolean {
@@ -110,7 +110,7 @@ export function createViewInvariants({
     return state ?? (disk?.damaged.has(LEDGER) === true ? 'damaged' : undefined);
   }
 
-  /** Reason why the view is not stored by all its members; a member that went on to a later one had it. */
+  /** Returns the reason if not all members have stored the view. A member with a newer view is assumed to have. */
   function notStored(
     view: View,
     more: (state: DurableState, node: number) => string | undefined,
@@ -121,13 +121,13 @@ export function createViewInvariants({
       if (state === undefined) return `node ${id} has nothing on its disk`;
       const order = state.view === undefined ? -1 : compareEpochs(state.view.epoch, view.epoch);
       if (order < 0) return `node ${id}, a member of view ${showEpoch(view.epoch)}, has not installed it`;
-      const words = order === 0 ? more(state, id) : undefined;
-      if (words !== undefined) return words;
+      const problem = order === 0 ? more(state, id) : undefined;
+      if (problem !== undefined) return problem;
     }
     return undefined;
   }
 
-  /** A lost or held node, by what `node` has stored of that view: nothing proves what it runs. */
+  /** Returns a node that is lost or held according to the ledger that `node` has stored for that view. */
   function lostFor(node: number, view: View): number | undefined {
     const state = stored(node);
     if (state === undefined || state === 'damaged' || state.view === undefined) return undefined;
@@ -148,7 +148,7 @@ export function createViewInvariants({
       for (const { id, daemon } of hosts) {
         const before = seen.get(id);
         const view = daemon?.activeView;
-        // The usual cases, after every step: nothing has changed.
+        // This is the fast path, because most steps change nothing.
         if (before !== undefined && before.daemon === daemon) {
           const { view: last, endedAt } = before;
           if (endedAt === undefined ? last === view : view === undefined) continue;
@@ -168,15 +168,15 @@ export function createViewInvariants({
     startBegins(service, node, excused) {
       const last = lastStart.get(service);
       const continuous = last?.node === node;
-      // The next resource of a start that is under way.
-      const goesOn = continuous && now() - last.at <= ONE_START_MS;
+      // This is the next resource of a start in progress.
+      const inProgress = continuous && now() - last.at <= ONE_START_MS;
       lastStart.set(service, { node, at: now() });
       if (excused) return;
       const daemon = hosts.find(({ id }) => id === node)?.daemon;
       // An agent may outlive the daemon that started it.
       if (daemon === undefined) return;
       const view = viewOf(node);
-      if (view === undefined && goesOn) return;
+      if (view === undefined && inProgress) return;
       if (view === undefined)
         return report('S3', `${service} is being started on node ${node}, which is in no view`);
       // The node that started the service last may restart it without a quorum.
@@ -188,21 +188,22 @@ export function createViewInvariants({
       const own = recordOf(stored(node), service);
       const owned = own?.value as ServiceEntry | undefined;
       const isOwn = owned?.state === 'started' && owned.owner === node;
-      const words = notStored(view, (state, member) => {
+      const problem = notStored(view, (state, member) => {
         const record = recordOf(state, service);
         const entry = record?.value as ServiceEntry | undefined;
-        // The owner may restart a resource of the service, whatever is decided meanwhile.
-        const said = entry?.state === 'starting' || entry?.state === 'started';
-        const right = entry?.owner === node && (said || member === node || isOwn || follows(record, own));
+        // The owner may restart a resource of the service regardless of concurrent decisions.
+        const isStarting = entry?.state === 'starting' || entry?.state === 'started';
+        const right =
+          entry?.owner === node && (isStarting || member === node || isOwn || follows(record, own));
         const found = entry === undefined ? 'nothing' : `${entry.state} on ${entry.owner}`;
-        return right ? undefined : `node ${member} has not stored that it starts there, but ${found}`;
+        return right ? undefined : `node ${member} has stored ${found} instead of that start`;
       });
-      if (words !== undefined) report('S3', `${service} is being started on node ${node}, and ${words}`);
+      if (problem !== undefined) report('S3', `${service} is being started on node ${node}, but ${problem}`);
       const unproven = continuous ? undefined : lostFor(node, view);
       if (unproven !== undefined)
         report(
           'S3',
-          `${service} is being started on node ${node}, though node ${unproven} is lost or held there`,
+          `${service} is being started on node ${node} although its ledger shows node ${unproven} as lost or held`,
         );
     },
     weakness(node, target) {

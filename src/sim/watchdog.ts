@@ -1,15 +1,15 @@
 /**
- * The watchdog of a simulated host. It is hardware: it goes by the world's time while the host or its daemon stands still,
- * and it outlives the daemon; only V before the close, or the loss of power, stops it.
+ * The hardware watchdog of a simulated host. It keeps counting while the host or its daemon is stalled, and it outlives
+ * the daemon. Only a magic close (writing V) or a power loss stops it.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { type Cancel, HostError, type Millis, type Watchdogs } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
-/** Device by which a simulated host reaches the watchdog of its BMC; any other is one of its board. */
+/** The device for the BMC's watchdog. Any other path is an onboard watchdog. */
 export const BMC_WATCHDOG = '/dev/watchdog-bmc';
-/** Unit in which a BMC counts down. */
+/** The resolution of a BMC's countdown. */
 const TICK_MS = 100;
 
 export interface SimWatchdog {
@@ -17,12 +17,12 @@ export interface SimWatchdog {
   timer(): BmcTimer | undefined;
   /** The watchdog as one run of the daemon sees it. */
   port(life: Life): Watchdogs;
-  /** The power went, and the watchdog with it. */
+  /** Stops the watchdog after a power loss. */
   powerLost(): void;
 }
 
-/** `bites`: called when the watchdog was not fed in time. */
-export function createSimWatchdog(timeline: Timeline, bites: () => void): SimWatchdog {
+/** `onExpire` is called when the watchdog is not fed in time. */
+export function createSimWatchdog(timeline: Timeline, onExpire: () => void): SimWatchdog {
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
   let inBmc: { readonly fedAt: Millis; readonly timeout: Millis } | undefined;
@@ -36,13 +36,13 @@ export function createSimWatchdog(timeline: Timeline, bites: () => void): SimWat
   function feed(device: string, timeout: Millis): void {
     inBmc = device === BMC_WATCHDOG ? { fedAt: timeline.now, timeout } : undefined;
     cancel();
-    cancel = timeline.after(timeout, bites);
+    cancel = timeline.after(timeout, onExpire);
   }
 
   return {
     timer() {
       if (inBmc === undefined) return undefined;
-      // The BMC counts by a clock of its own, whenever it was fed.
+      // The BMC's ticks are not aligned with the time at which it was fed.
       const ticks = Math.floor(timeline.now / TICK_MS) - Math.floor(inBmc.fedAt / TICK_MS);
       return { initialMs: inBmc.timeout, remainingMs: inBmc.timeout - ticks * TICK_MS };
     },
@@ -55,7 +55,7 @@ export function createSimWatchdog(timeline: Timeline, bites: () => void): SimWat
         let open = true;
         feed(device, timeout);
         return {
-          identity: 'a simulated one',
+          identity: 'simulated watchdog',
           timeout,
           isFile: false,
           isBmc: device === BMC_WATCHDOG,

@@ -1,6 +1,6 @@
 /**
- * The witness of a simulated world: the real one's rule and answers, over simulated datagrams. Its disk never fails. It
- * is no node, so cuts between nodes do not concern it: `setUp` decides who reaches it.
+ * Runs the real witness server over simulated datagrams, with a disk that never fails. Cuts between nodes do not affect
+ * it. `setUp` controls which nodes can reach it.
  */
 import type { Address, Clock, Datagrams, Log, Random } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -16,11 +16,11 @@ import { createReach, type Reach } from './reach.ts';
 
 export interface SimWitness {
   readonly setUp: Reach['setUp'];
-  /** Restarts the witness: its stored vote stays, and the members of that view count as just heard. */
+  /** Restarts the witness. Its stored vote is kept, and the lease restarts. */
   restart(): void;
-  /** The view has the witness's vote, or had it so lately that the vote still counts there. */
+  /** Whether the view holds the witness's vote, or held it so recently that the grant is still valid. */
   granted(view: View): boolean;
-  /** The datagrams of a host, with a way to the witness. */
+  /** Adds a route to the witness to a host's datagram port. */
   reachedBy(node: number, life: Life, datagrams: Datagrams): Datagrams;
 }
 
@@ -29,13 +29,13 @@ export interface SimWitnessParts {
   readonly network: Network;
   readonly dice: Dice;
   readonly keys: ClusterKeys;
-  /** Address in cluster.xml; undefined: this world has no witness. */
+  /** The address in cluster.xml, or undefined if there is no witness. */
   readonly address: Address | undefined;
   readonly deadtime: number;
   readonly log: Log;
 }
 
-/** Node id of the witness for the network's delays and losses; no node has it. */
+/** An otherwise unused node ID that represents the witness in the simulated network. */
 const PLACE = 250;
 
 export function createSimWitness(parts: SimWitnessParts): SimWitness {

@@ -1,4 +1,4 @@
-/** A simulated cluster as its faults, its operators and its end use it; created by world.ts. */
+/** The interface of a simulated cluster, as used by faults, operators and the final checks. See world.ts. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Action } from './action.ts';
 import type { Counts } from './counts.ts';
@@ -12,15 +12,15 @@ import type { PowerWorld } from './power.ts';
 import type { Dice } from './random.ts';
 import type { ServiceWorld } from './services.ts';
 
-/** A line of a run's log: an event of a node's daemon, or what really happened (`who` is `world`). */
+/** A log line: a daemon's event, or a ground-truth event if `who` is `world`. */
 export interface WorldEvent {
-  /** ms since the beginning. */
+  /** Milliseconds since the start. */
   readonly at: number;
   readonly who: string;
   readonly text: string;
 }
 
-/** Kind of an action, or of what came of one later: a stop that failed, a migration that lost one of its hosts. */
+/** The kind of an action or of a later consequence, such as a failed stop or a migration that lost a host. */
 export type Fault = Action['kind'] | 'stop-failed' | 'torn-migration';
 
 export interface World {
@@ -39,30 +39,29 @@ export interface World {
   readonly pingTarget: Outsider;
   readonly witness: Outsider;
   readonly log: WorldLog;
-  /** All events of all daemons and what really happened, in order. */
+  /** All daemon events and ground-truth events, in order. */
   readonly events: readonly WorldEvent[];
   /** Number of actions and consequences that really had an effect, by kind. */
   readonly faults: ReadonlyMap<Fault, number>;
   readonly counts: Counts;
   /** The host with that id; throws when there is none. */
   host(id: number): SimHost;
-  /** Switches all hosts on. */
   powerOnAll(): void;
-  /** Carries out an action now. What it names must exist. */
+  /** Applies an action immediately. The nodes and services that it names must exist. */
   apply(what: Action): void;
-  /** Lets that much time pass. Rejects with Violation when a safety rule is broken, with the seed and the last of the log. */
+  /** Advances time. Rejects with a Violation, including the seed and the end of the log, if a rule is violated. */
   run(ms: number): Promise<void>;
-  /** Lets time pass until `isSo`; rejects after `within` ms. */
-  until(what: string, isSo: () => boolean, within?: number): Promise<void>;
+  /** Advances time until the predicate holds. Rejects after `within` ms. */
+  until(what: string, predicate: () => boolean, within?: number): Promise<void>;
   /**
-   * Repairs everything and lets time pass until one view has all nodes and everything runs that should; see ending.ts.
-   * Rejects with Violation when that takes too long (L1), or when an operator's directive was forgotten (S8).
+   * Repairs all faults and runs until all nodes are in one view and all enabled services are running; see ending.ts.
+   * Rejects with Violation if that takes too long (L1) or a directive was lost (S8).
    */
   mend(): Promise<void>;
   /** Nodes on which the service is really active. */
   where(service: string): readonly number[];
   /** An operator has confirmed that the node is off. */
   confirmOff(node: number): void;
-  /** All power goes, and nothing happens any more: what the daemons used can be freed. */
+  /** Powers off all hosts and drops pending events, so that the daemons' memory can be freed. */
   end(): void;
 }

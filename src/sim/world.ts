@@ -1,6 +1,6 @@
 /**
- * A simulated cluster: hosts with the real daemon, cables, power and fence devices, services; everything from one seed.
- * After every step the safety rules are checked against what is really so.
+ * A simulated cluster of hosts that run the real daemon, with a network, power, fence devices and services, all driven
+ * by one seed. The safety rules are checked against the real state after every step.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -44,29 +44,29 @@ import { createViewInvariants } from './view-invariants.ts';
 import { createSimWitness } from './witness.ts';
 import type { Fault, World, WorldEvent } from './world-type.ts';
 
-const LOOK_EVERY_MS = 50;
+const POLL_MS = 50;
 const LOG_TAIL = 150;
-/** Guests have dice of their own: worlds without guests stay the same. */
+/** Guests use a separate random generator, so that worlds without guests are unaffected. */
 const GUESTS_SALT = 0x9e57;
 const DRBD_SALT = 0xd4bd;
 const LOCKS_SALT = 0x10c5;
-/** Interval of the check whether nodes without a daemon still count as up. */
+/** The interval for checking that nodes without a daemon are no longer considered up. */
 const PEERS_EVERY_MS = 1_000;
 
 /** Additional programs of a node's host, by name. */
 export type MorePrograms = (node: number) => ReadonlyMap<string, Program>;
 
-/** What differs where not the daemon is tried out, but somebody's own cluster is played. */
+/** Options for simulating a user's cluster rather than testing the daemon. */
 export interface WorldOptions {
-  /** Agents of the resources, by default those of agents.ts; with others DRBD itself is not played. */
+  /** The resource agents, by default those in agents.ts. Overriding them disables the DRBD simulation. */
   readonly agents?: AgentRegistry;
-  /** Time that the next boot takes; random by default. */
+  /** The duration of the next boot. Random by default. */
   readonly bootTime?: () => Millis;
-  /** The service became active on a node with its first resource, or is not any more with its last. */
+  /** Called when the service's first resource on a node starts or its last one stops. */
   readonly activeChanged?: (service: string, node: number, is: boolean) => void;
   /** Called with each event of a daemon. */
   readonly heard?: (node: number, event: ClusterEvent, scope: EventScope) => void;
-  /** False: the safety rules are not checked, as they count on the short times of this world's own agents. */
+  /** Set to false to skip the safety checks, which assume the short timeouts of the simulator's own agents. */
   readonly judged?: boolean;
 }
 
@@ -74,7 +74,7 @@ export function createWorld(seed: number, plan: ClusterPlan, more?: MorePrograms
   return createWorldFrom(clusterConfig(plan), seed, more);
 }
 
-/** `config`: fence devices use the agent `fence_sim`, resources the type `sim`; addresses are anybody's choice. */
+/** In `config`, fence devices use the agent `fence_sim` and resources use the type `sim`. Addresses are arbitrary. */
 export function createWorldFrom(
   config: ClusterConfig,
   seed: number,
@@ -85,7 +85,7 @@ export function createWorldFrom(
   const dice = createDice(seed);
   const now = (): number => timeline.now;
   const events: WorldEvent[] = [];
-  const tell = (who: string, text: string): void => void events.push({ at: timeline.now, who, text });
+  const recordEvent = (who: string, text: string): void => void events.push({ at: timeline.now, who, text });
   const faults = new Map<Fault, number>();
   const count = (kind: Fault): void => void faults.set(kind, (faults.get(kind) ?? 0) + 1);
   const counter = createCounter();
@@ -102,12 +102,12 @@ export function createWorldFrom(
   const hasDisks = (service: string, node: number): boolean => drbd.isWritable(service, node);
   const relations = createRelationInvariants(config.services, invariants);
   /**
-   * Starts on a node whose device lies are excused, as S2 is there. So is another resource of a service that runs on the node: it was
-   * decided with the first one.
+   * As with S2, starts are excused on a node whose device reported a false result. Further resources of a service that
+   * already runs on the node are also excused, because the start of the first resource covered them.
    */
-  const judgeStart = (service: string, node: number): void => {
-    const goesOn = invariants.where(service).includes(node) || drbd.isInUse(service, node);
-    views.startBegins(service, node, goesOn || invariants.excused.has(node));
+  const checkStart = (service: string, node: number): void => {
+    const isContinuation = invariants.where(service).includes(node) || drbd.isInUse(service, node);
+    views.startBegins(service, node, isContinuation || invariants.excused.has(node));
   };
   const services = createServiceWorld(
     invariants,
@@ -115,13 +115,13 @@ export function createWorldFrom(
     resourcesOf(config),
     {
       startBegins(service, node) {
-        if (!locks.letsGoOn(service, node)) judgeStart(service, node);
+        if (!locks.letsGoOn(service, node)) checkStart(service, node);
         counter.started();
       },
       stoppedThere: (service, node) => relations.stoppedThere(service, node),
       activeChanged(service, node, is) {
         counter.active(service, node, is);
-        tell('world', `${service} is ${is ? 'active' : 'gone'} on ${host(node).name}`);
+        recordEvent('world', `${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
         activeChanged?.(service, node, is);
       },
       stopFailed: () => count('stop-failed'),
@@ -142,7 +142,10 @@ export function createWorldFrom(
           switched(service, from, to) {
             counter.migrated();
             views.comesTo(service, to);
-            tell('world', `${service} goes on on ${host(to).name}, from ${host(from).name}`);
+            recordEvent(
+              'world',
+              `${service} resumes on ${host(to).name} after migrating from ${host(from).name}`,
+            );
           },
           torn: () => count('torn-migration'),
         },
@@ -154,11 +157,14 @@ export function createWorldFrom(
     dice: dice.fork(),
     hosts: () => hosts,
     witness: {
-      fired: (by, target) => shots.fired(by, target),
+      fired: (by, target) => fencing.fired(by, target),
       landed(by, target) {
-        shots.landed(by, target);
+        fencing.landed(by, target);
         counter.fenced();
-        tell('world', `the fence device switches ${host(target).name} off for ${host(by).name}`);
+        recordEvent(
+          'world',
+          `the fence device powers off ${host(target).name}, requested by ${host(by).name}`,
+        );
       },
       readOff: (target) => invariants.nodeProven(target),
       lies: falseReadings.watch,
@@ -188,7 +194,7 @@ export function createWorldFrom(
     report: invariants.report,
     nodes: config.nodes.map(({ id }) => id),
     excused: () => invariants.excused.size > 0,
-    begins: judgeStart,
+    begins: checkStart,
   });
   const wires: Wires = {
     network,
@@ -261,7 +267,7 @@ export function createWorldFrom(
       agents,
       bootTime,
       fact(text) {
-        tell('world', text);
+        recordEvent('world', text);
       },
       began: () => void lives.set(self.id, (lives.get(self.id) ?? 0) + 1),
       powerLost() {
@@ -271,24 +277,21 @@ export function createWorldFrom(
         locks.powerLost(self.id);
         invariants.off(self.id);
         falseReadings.powerLost(self.id);
-        // With the fence method `self` elapsed time is the proof, which is judged by the real loss of power.
+        // The fence method `self` relies on elapsed time, so the check uses the real power loss as proof.
         if (self.fence.some((method) => method.self === true)) invariants.nodeProven(self.id);
       },
       bitten: () => counter.bitten(),
       rebooting() {
         for (const { id } of config.services)
           if (invariants.where(id).includes(self.id))
-            invariants.report(
-              'S8',
-              `${self.name} reboots with ${id} on it, which was to happen only when it is empty`,
-            );
+            invariants.report('S8', `${self.name} is rebooting while ${id} is still running on it`);
       },
       torn() {
         count('tear');
-        words.ledgerLost();
+        directives.ledgerLost();
       },
       told(event, scope) {
-        tell(self.name, `${event.name} ${event.message}`);
+        recordEvent(self.name, `${event.name} ${event.message}`);
         peers.told(self.id, event);
         heard?.(self.id, event, scope);
       },
@@ -297,7 +300,7 @@ export function createWorldFrom(
   );
   const { report } = invariants;
   const views = createViewInvariants({ config: () => config, hosts, now, report, granted: witness.granted });
-  const shots = createFencingInvariants({
+  const fencing = createFencingInvariants({
     config: () => config,
     host,
     mode: (node) => power.mode(node),
@@ -306,7 +309,7 @@ export function createWorldFrom(
     report,
     weakness: (node, target) => views.weakness(node, target),
   });
-  const words = createDirectiveInvariants({ hosts, now, report });
+  const directives = createDirectiveInvariants({ hosts, now, report });
   const frames = createFrameInvariants(host, report);
   const flight = (): number => network.longestFlight;
   const peers = createPeerInvariants({ config: () => config, hosts, flight, now, report });
@@ -322,7 +325,7 @@ export function createWorldFrom(
     try {
       await timeline.run(ms, check);
     } catch (error) {
-      throw told(error);
+      throw withContext(error);
     }
     // Violations that were found after the last event, or between two runs.
     judge();
@@ -332,22 +335,22 @@ export function createWorldFrom(
     try {
       check();
     } catch (error) {
-      throw told(error);
+      throw withContext(error);
     }
   }
 
-  function told(error: unknown): Error {
+  function withContext(error: unknown): Error {
     const message = `seed ${seed}: ${explain(error)}\n${log.tail(LOG_TAIL)}`;
     return error instanceof Violation
       ? new Violation(error.rule, error.at, error.words, message)
       : new Error(message);
   }
 
-  function lookAtPeers(): void {
+  function checkPeers(): void {
     peers.look();
-    timeline.after(PEERS_EVERY_MS, lookAtPeers);
+    timeline.after(PEERS_EVERY_MS, checkPeers);
   }
-  lookAtPeers();
+  checkPeers();
 
   const world: World = {
     get now() {
@@ -375,31 +378,31 @@ export function createWorldFrom(
       if (apply(parts, what)) count(what.kind);
     },
     run,
-    async until(what, isSo, within = 60_000) {
+    async until(what, predicate, within = 60_000) {
       const end = timeline.now + within;
-      while (!isSo()) {
+      while (!predicate()) {
         if (timeline.now >= end) {
-          throw new Error(`seed ${seed}: ${what}: not so after ${within} ms\n${log.tail(LOG_TAIL)}`);
+          throw new Error(`seed ${seed}: ${what}: timed out after ${within} ms\n${log.tail(LOG_TAIL)}`);
         }
-        await run(LOOK_EVERY_MS);
+        await run(POLL_MS);
       }
     },
     async mend() {
       log.note('scenario', 'everything is repaired');
       repair(world, invariants);
-      if (await meet(world)) words.met();
+      if (await meet(world)) directives.met();
       counter.freed(
         await settle(world, invariants, (verb, service, answered) => {
           const node = (hosts.find((one) => one.hasDaemon && !one.still) ?? host(1)).id;
           return apply({ ...parts, answered }, { kind: 'operator', node, verb, service });
         }),
       );
-      words.end();
+      directives.end();
       judge();
     },
     where: (service) => invariants.where(service),
     drbd,
-    lifting: words.lifting,
+    lifting: directives.lifting,
     locks,
     confirmOff: (node) => invariants.nodeProven(node),
     end() {
@@ -410,13 +413,13 @@ export function createWorldFrom(
   const parts = {
     world,
     invariants,
-    words,
-    shots,
+    words: directives,
+    shots: fencing,
     intruders,
     connections: sessions.connections,
     refusals: new Map(),
     after: timeline.after,
-    tell: (text: string) => tell('world', text),
+    tell: (text: string) => recordEvent('world', text),
   };
   return world;
 }
@@ -427,12 +430,12 @@ function resourcesOf({ services }: ClusterConfig): ReadonlyMap<string, readonly 
   return new Map(services.map((service) => [service.id, own(service)]));
 }
 
-/** Whether the host has a copy of the DRBD devices: a third one only votes. */
+/** Only the first two hosts have DRBD devices. Any other host only votes. */
 function hasDrbd(node: number): boolean {
   return node <= 2;
 }
 
-/** The DRBD resources that services stand on. */
+/** Returns the DRBD resources that services use. */
 function devicesOf({ services, nodes }: ClusterConfig): ReadonlyMap<string, DeviceUse> {
   const uses = new Map<string, DeviceUse>();
   if (nodes.length < 2) return uses;

@@ -165,12 +165,12 @@ const FORMS: FormTable<Action['kind']> = {
 
 const ALL = formsOf(FORMS);
 
-/** Reads an action. Throws WrongWords with what is allowed. */
-export function readAction(words: readonly string[], names: Names): Action {
-  return readForm<Action>(ALL, words, names);
+/** Parses an action. Throws WrongWords with the expected syntax. */
+export function readAction(tokens: readonly string[], names: Names): Action {
+  return readForm<Action>(ALL, tokens, names);
 }
 
-/** {@link readAction} reads it back as the same. */
+/** The inverse of {@link readAction}. */
 export function writeAction(what: Action, names: Names): string {
   return writeForm(ALL, what, names);
 }

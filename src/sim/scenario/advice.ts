@@ -1,6 +1,6 @@
 /**
- * Operators in random scenarios who follow the advice of status. They come on top of a seed's other actions, with dice
- * of their own, in two scenarios of three; the others stay the same.
+ * Adds operators who follow the advice in status to two of every three random scenarios. A separate random generator
+ * leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
@@ -18,10 +18,10 @@ export function advised(seed: number, { nodes }: RandomCluster, length: Millis):
   for (let at = 5_000 + dice.below(20_000); at < length; at += 2_000 + dice.below(25_000)) {
     const node = dice.pick(nodes);
     plan.push({ at, what: follows(node) });
-    // The answer may be an error that proposes another command.
+    // The result may be an error that suggests another command.
     if (dice.chance(0.5)) plan.push({ at: at + 3_000 + dice.below(10_000), what: follows(node) });
   }
-  // A device that always reads on: only confirm-down helps then, and it is refused until it is given with an option.
+  // If a device always reads on, only confirm-down helps, and it is refused without an override option.
   const wrong = {
     at: dice.below(length),
     what: { kind: 'device', node: dice.pick(nodes), mode: 'reads-on' },

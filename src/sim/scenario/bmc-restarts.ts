@@ -1,6 +1,6 @@
 /**
- * BMCs that restart in random scenarios, mostly while their node is lost: a daemon that feeds the BMC's watchdog stalls
- * with it, and a shared network port goes down with it. They have dice of their own and occur in every third scenario.
+ * Adds BMC restarts to every third random scenario, using a separate random generator. They mostly coincide with a lost
+ * node, because a restart stalls a daemon that feeds the BMC's watchdog and takes down a shared network port.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned } from '#src/sim/action.ts';

@@ -1,6 +1,6 @@
 /**
- * Claims of a scenario about the moment at which they stand: `service web runs on node2`, `node1 is lost`. They keep a
- * recorded log honest: they are written by hand and judged against what is really so, or against what daemons say.
+ * Scenario assertions such as `service web runs on node2` or `node1 is lost`. Unlike the recorded log, they are written
+ * manually. Each is evaluated at its point in time, against either the real state or the daemons' status.
  */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
@@ -17,7 +17,7 @@ const ONCE = choice('once', 'twice', 'often', 'never');
 
 export type Check =
   | DiskCheck
-  /** Claims about what is really so. */
+  /** Assertions about the real state. */
   | { readonly kind: 'runs-on'; readonly service: string; readonly node: number }
   | { readonly kind: 'runs-on-one-of'; readonly service: string; readonly nodes: readonly number[] }
   | { readonly kind: 'runs-once' | 'runs-nowhere'; readonly service: string }
@@ -27,18 +27,18 @@ export type Check =
   | { readonly kind: 'daemon'; readonly node: number; readonly runs: boolean }
   | { readonly kind: 'shots'; readonly node: number; readonly count: number }
   | { readonly kind: 'no-shots' }
-  /** Claims about what all members of quorate views say. */
+  /** Assertions about the status of all members of quorate views. */
   | { readonly kind: 'standing'; readonly node: number; readonly standing: string }
   | { readonly kind: 'service-is'; readonly service: string; readonly state: string }
   | { readonly kind: 'view-is'; readonly nodes: readonly number[] }
   | { readonly kind: 'view-has'; readonly count: number }
-  /** Claims about what one daemon says. */
+  /** Assertions about the status of one daemon. */
   | { readonly kind: 'says'; readonly node: number; readonly about: number; readonly standing: string }
   | { readonly kind: 'has-view'; readonly node: number; readonly nodes: readonly number[] }
   | { readonly kind: 'no-view' | 'waits'; readonly node: number }
   | { readonly kind: 'status-says' | 'status-lacks'; readonly node: number; readonly text: string }
   | { readonly kind: 'nobody-waits' }
-  /** How often an event came so far, on `node` or anywhere. */
+  /** How often an event has occurred so far, on `node` or on any node. */
   | {
       readonly kind: 'event';
       readonly event: string;
@@ -79,12 +79,12 @@ const FORMS: FormTable<Check['kind']> = {
 
 const ALL = formsOf(FORMS);
 
-/** Reads a claim. Throws WrongWords with what is allowed. */
-export function readCheck(words: readonly string[], names: Names): Check {
-  return readForm<Check>(ALL, words, names);
+/** Parses a check. Throws WrongWords with the expected syntax. */
+export function readCheck(tokens: readonly string[], names: Names): Check {
+  return readForm<Check>(ALL, tokens, names);
 }
 
-/** {@link readCheck} reads it back as the same. */
+/** The inverse of {@link readCheck}. */
 export function writeCheck(check: Check, names: Names): string {
   return writeForm(ALL, check, names);
 }
@@ -94,9 +94,9 @@ export interface Witnessed {
     readonly id: number;
     readonly name: string;
     readonly on: boolean;
-    /** The stored ledger; undefined when there is none that can be read. */
+    /** The stored ledger, or undefined if it is missing or unreadable. */
     readonly disk: DurableState | undefined;
-    /** Status of the daemon, while one runs and answers. */
+    /** The daemon's status, if it is running and responsive. */
     readonly status: StatusDocument | undefined;
   }[];
   readonly services: readonly string[];
@@ -104,11 +104,11 @@ export interface Witnessed {
   where(service: string): readonly number[];
   /** Commands to fence devices: `off node1`. */
   readonly shots: readonly string[];
-  /** Names of all events so far, with who said them. */
+  /** The name and source of every event so far. */
   readonly events: readonly { readonly who: string; readonly name: string }[];
 }
 
-/** Judges a claim: undefined when it holds, else what is so instead. */
+/** Evaluates a check. Returns undefined if it holds, and otherwise describes the actual state. */
 export function judge(check: Check, world: Witnessed): string | undefined {
   switch (check.kind) {
     case 'runs-on':
@@ -135,20 +135,23 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       return unless(on.length === 1, on.length === 0 ? 'all are off' : `${list(on, world)} are on`);
     }
     case 'one-was-shot': {
-      const shot = check.nodes.filter((id) => shotsAt(id, world) > 0);
-      return unless(shot.length === 1, shot.length === 0 ? 'none was' : `${list(shot, world)} were`);
+      const shot = check.nodes.filter((id) => fenceCount(id, world) > 0);
+      return unless(
+        shot.length === 1,
+        shot.length === 0 ? 'no node was fenced' : `${list(shot, world)} were fenced`,
+      );
     }
     case 'daemon': {
       const runs = of(check.node, world).status !== undefined;
-      return unless(runs === check.runs, `it ${runs ? 'runs' : 'is down'}`);
+      return unless(runs === check.runs, `the daemon is ${runs ? 'running' : 'down'}`);
     }
     case 'shots': {
-      const shots = shotsAt(check.node, world);
-      return unless(shots === check.count, String(shots));
+      const powerOffs = fenceCount(check.node, world);
+      return unless(powerOffs === check.count, String(powerOffs));
     }
     case 'no-shots': {
-      const shots = world.shots.filter((shot) => !shot.startsWith('on '));
-      return unless(shots.length === 0, shots.join(', '));
+      const powerOffs = world.shots.filter((shot) => !shot.startsWith('on '));
+      return unless(powerOffs.length === 0, powerOffs.join(', '));
     }
     case 'standing': {
       const { name } = of(check.node, world);
@@ -178,17 +181,17 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       return fromStatus(check.node, world, ({ view }) => isView(view, check.nodes, world));
     case 'no-view':
       return fromStatus(check.node, world, ({ view }) =>
-        unless(view === null, `it has ${view?.members.join(' ')}`),
+        unless(view === null, `its view is ${view?.members.join(' ')}`),
       );
     case 'waits':
-      return fromStatus(check.node, world, ({ waits }) => unless(waits.length > 0, 'it waits for nothing'));
+      return fromStatus(check.node, world, ({ waits }) => unless(waits.length > 0, 'it reports no waits'));
     case 'status-says':
       return fromStatus(check.node, world, (status) =>
-        unless(JSON.stringify(status).includes(check.text), `its status is ${words(status)}`),
+        unless(JSON.stringify(status).includes(check.text), `its status is ${summarize(status)}`),
       );
     case 'status-lacks':
       return fromStatus(check.node, world, (status) =>
-        unless(!JSON.stringify(status).includes(check.text), `its status is ${words(status)}`),
+        unless(!JSON.stringify(status).includes(check.text), `its status is ${summarize(status)}`),
       );
     case 'nobody-waits': {
       const waits = world.nodes.flatMap(({ name, status }) =>
@@ -223,7 +226,7 @@ function of(id: number, world: Witnessed): Witnessed['nodes'][number] {
   return found;
 }
 
-function shotsAt(id: number, world: Witnessed): number {
+function fenceCount(id: number, world: Witnessed): number {
   const { name } = of(id, world);
   return world.shots.filter((shot) => shot === `off ${name}` || shot === `reboot ${name}`).length;
 }
@@ -245,21 +248,21 @@ function isView(view: StatusDocument['view'], ids: readonly number[], world: Wit
   const wanted = ids.map((id) => of(id, world).name);
   const members = view?.members ?? [];
   const is = members.length === wanted.length && members.every((name) => wanted.includes(name));
-  return unless(is, view === null ? 'it has none' : members.join(' '));
+  return unless(is, view === null ? 'no view' : members.join(' '));
 }
 
 /** All nodes in quorate views must agree, and there must be at least one. */
 function allActing(
   world: Witnessed,
-  look: (status: StatusDocument) => string | undefined,
+  evaluate: (status: StatusDocument) => string | undefined,
 ): string | undefined {
   const acting = world.nodes.flatMap(({ name, status }) =>
     status?.view?.quorate === true ? [{ name, status }] : [],
   );
-  if (acting.length === 0) return 'no node is in a view that may act';
+  if (acting.length === 0) return 'no node is in a quorate view';
   const other = acting.flatMap(({ name, status }) => {
-    const wrong = look(status);
-    return wrong === undefined ? [] : [`${name} says ${wrong}`];
+    const wrong = evaluate(status);
+    return wrong === undefined ? [] : [`${name} reports ${wrong}`];
   });
   return unless(other.length === 0, other.join('; '));
 }
@@ -267,12 +270,12 @@ function allActing(
 function fromStatus(
   id: number,
   world: Witnessed,
-  look: (status: StatusDocument) => string | undefined,
+  evaluate: (status: StatusDocument) => string | undefined,
 ): string | undefined {
   const { status } = of(id, world);
-  return status === undefined ? 'its daemon does not run' : look(status);
+  return status === undefined ? 'its daemon is not running' : evaluate(status);
 }
 
-function words({ view, waits, warnings }: StatusDocument): string {
+function summarize({ view, waits, warnings }: StatusDocument): string {
   return JSON.stringify({ view, waits, warnings });
 }

@@ -1,13 +1,13 @@
 /**
- * Random clusters for random scenarios, as cluster.xml: 2 to 7 nodes, one or two links, services with domains, priorities
- * and recovery of all sorts. One element a line, so that a failing scenario can be made smaller line by line.
+ * Generates a random cluster.xml with 2 to 7 nodes, one or two links, and services with varied domains, priorities and
+ * recovery policies. Each element is on its own line, so that a failing scenario can be shrunk line by line.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Dice } from '#src/sim/random.ts';
 
 export interface RandomCluster {
   readonly xml: string;
-  /** Ids of the nodes, 1 .. */
+  /** The node IDs, starting at 1. */
   readonly nodes: readonly number[];
   readonly links: number;
   readonly services: readonly string[];
@@ -17,13 +17,13 @@ export interface RandomCluster {
   readonly ping: boolean;
 }
 
-/** Numbers of nodes, each as often as it is to be picked. */
+/** Cluster sizes, repeated according to their weight. */
 const SIZES: readonly number[] = [2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 6, 6, 7];
 const KEEPALIVES: readonly Millis[] = [500, 700, 1_000];
-/** Number of nodes from which on the keepalive is long: so many send enough heartbeats as it is. */
+/** Clusters of at least this size use a long keepalive, because they already send many heartbeats. */
 const LARGE = 5;
 const LARGE_KEEPALIVE: Millis = 1_000;
-/** Keepalive of some clusters of two: only with such a one is the first turn of their race a short one. */
+/** Some two-node clusters use this keepalive, which the short first turn of the fence race requires. */
 const SHORT_KEEPALIVE: Millis = 200;
 const SERVICES = ['web', 'db', 'mail', 'dns', 'ldap', 'nfs'];
 const RECOVERIES = ['restart', 'restart', 'relocate', 'disable', 'restart-disable'];
@@ -36,7 +36,7 @@ interface RandomRelations {
 
 const NONE: RandomRelations = { attributes: new Map(), elements: [] };
 
-/** `nodes`: number of nodes, random by default. */
+/** The number of `nodes` is random by default. */
 export function randomCluster(dice: Dice, nodes = dice.pick(SIZES)): RandomCluster {
   const ids = Array.from({ length: nodes }, (_, index) => index + 1);
   const links = dice.chance(0.65) ? 2 : 1;
@@ -122,7 +122,7 @@ function clusternode(
   { links, nodes, isFenced, witness }: { links: number; nodes: number; isFenced: boolean; witness: boolean },
 ): string {
   const votes = nodes > 2 && dice.chance(0.06) ? dice.pick([0, 2]) : 1;
-  // Beside a witness every node keeps its vote: else the witness could have half of all, which `check` refuses.
+  // With a witness, every node keeps its vote. Otherwise the witness could hold half of all votes, which is invalid.
   const written = votes === 1 || (votes === 0 && witness) ? '' : ` votes="${votes}"`;
   const addresses = Array.from(
     { length: links },
@@ -139,8 +139,8 @@ function fencedevice(id: number): string {
 
 function fencing(dice: Dice, allowNone: boolean): string {
   const fail = dice.chance(0.2) ? ` post_fail_delay="${dice.pick(['1s', '3s'])}"` : '';
-  // The delay is longer than both sides may differ in noticing a one-way cut: a shorter one can't keep them from
-  // shooting each other.
+  // The delay must exceed the difference between the two nodes' detection times for a one-way cut. Otherwise they
+  // could fence each other.
   const delay = dice.chance(0.2) ? ` fence_delay="${dice.pick(['5s', '8s'])}"` : '';
   return `${fail}${delay}${allowNone ? ' allow_none="yes"' : ''}`;
 }
@@ -161,7 +161,7 @@ function domain(dice: Dice, name: string, ids: readonly number[]): readonly stri
 }
 
 function service(dice: Dice, name: string, domains: number): string {
-  const words = [
+  const settings = [
     `name="${name}"`,
     ...(domains > 0 && dice.chance(0.6) ? [`domain="domain${dice.below(domains)}"`] : []),
     `recovery="${dice.pick(RECOVERIES)}"`,
@@ -172,12 +172,12 @@ function service(dice: Dice, name: string, domains: number): string {
     ...(dice.chance(0.4) ? [`auto_failback="${dice.chance(0.7) ? 'on' : 'off'}"`] : []),
     ...(dice.chance(0.05) ? ['autostart="0"'] : []),
   ];
-  return `    <service ${words.join(' ')}><sim name="${name}"/></service>`;
+  return `    <service ${settings.join(' ')}><sim name="${name}"/></service>`;
 }
 
 /**
- * Relations of a random cluster's services to each other and to their nodes, as attributes of cluster.xml. Relations for
- * half of all clusters, none for the others. `services`: names, in the order of the file.
+ * Generates service relations and placement constraints, as cluster.xml attributes, for half of all clusters.
+ * `services` lists the names in file order.
  */
 function randomRelations(dice: Dice, services: readonly string[]): RandomRelations {
   if (dice.chance(0.5)) return NONE;
@@ -187,7 +187,7 @@ function randomRelations(dice: Dice, services: readonly string[]): RandomRelatio
     attributes.set(name, `${attributes.get(name) ?? ''} ${text}`);
   };
   const taken = new Set<string>();
-  /** Two services without a relation yet: the reader refuses relations that contradict each other. */
+  /** Picks two services without a relation, because the parser rejects contradictory relations. */
   const pair = (): readonly [string, string] | undefined => {
     const free = services.filter((name) => !taken.has(name));
     const first = free.length < 2 ? undefined : dice.pick(free);

@@ -1,4 +1,4 @@
-/** How the values in a scenario's lines are written: nodes and links by name, durations as in cluster.xml, shares in percent. */
+/** The syntax of values in scenario lines: nodes and links by name, durations as in cluster.xml, and percentages. */
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Codec, type Cursor, expected, type Names, WrongWords } from './forms.ts';
@@ -6,15 +6,15 @@ import { type Codec, type Cursor, expected, type Names, WrongWords } from './for
 export const node: Codec<number> = {
   usage: 'NODE',
   read(cursor, names) {
-    const name = take(cursor, 'the name of a node');
+    const name = take(cursor, 'a node name');
     const found = names.nodes.find((one) => one.name === name);
-    if (found === undefined) throw wrong(cursor, `there is no node "${name}" (${nodeNames(names)})`);
+    if (found === undefined) throw wrong(cursor, `unknown node "${name}" (${nodeNames(names)})`);
     return found.id;
   },
   write: nameOf,
 };
 
-/** All names of nodes that follow; at least one. */
+/** One or more node names. */
 export const nodes: Codec<readonly number[]> = {
   usage: 'NODE ..',
   read(cursor, names) {
@@ -44,18 +44,18 @@ export const groups: Codec<readonly (readonly number[])[]> = {
 export const link: Codec<number> = {
   usage: 'LINK',
   read(cursor, names) {
-    const name = take(cursor, 'the name of a link');
+    const name = take(cursor, 'a link name');
     const index = names.links.indexOf(name);
-    if (index < 0) throw wrong(cursor, `there is no link "${name}" (${names.links.join(', ')})`);
+    if (index < 0) throw wrong(cursor, `unknown link "${name}" (${names.links.join(', ')})`);
     return index;
   },
   write: (index, names) => names.links[index] ?? `link-${index}`,
 };
 
-/** A resource by its name in cluster.xml; whether there is one is not checked. */
+/** A resource name from cluster.xml. Its existence is not checked. */
 export const resource: Codec<string> = {
   usage: 'RESOURCE',
-  read: (cursor) => take(cursor, 'the name of a resource'),
+  read: (cursor) => take(cursor, 'a resource name'),
   write: (name) => name,
 };
 
@@ -63,10 +63,10 @@ export const resource: Codec<string> = {
 export const service: Codec<string> = {
   usage: 'SERVICE',
   read(cursor, names) {
-    const given = take(cursor, 'the name of a service');
+    const given = take(cursor, 'a service name');
     const id = given.includes(':') ? given : `service:${given}`;
     if (!names.services.includes(id)) {
-      throw wrong(cursor, `there is no service "${given}" (${names.services.map(shortName).join(', ')})`);
+      throw wrong(cursor, `unknown service "${given}" (${names.services.map(shortName).join(', ')})`);
     }
     return id;
   },
@@ -78,7 +78,7 @@ export const duration: Codec<Millis> = {
   read(cursor) {
     const text = take(cursor, 'a time');
     const ms = parseDuration(text, 'plain');
-    if (ms === undefined) throw wrong(cursor, `"${text}" is no time; write 500ms, 30s or 5min`);
+    if (ms === undefined) throw wrong(cursor, `invalid time "${text}" (examples: 500ms, 30s, 5min)`);
     return ms;
   },
   write: formatDuration,
@@ -91,7 +91,7 @@ export const jump: Codec<Millis> = {
     const text = take(cursor, '+TIME or -TIME');
     const ms = parseDuration(text.slice(1), 'plain');
     if (!/^[+-]/.test(text) || ms === undefined)
-      throw wrong(cursor, `"${text}" is no jump; write +5min or -30s`);
+      throw wrong(cursor, `invalid clock offset "${text}" (examples: +5min, -30s)`);
     return text.startsWith('-') && ms !== 0 ? -ms : ms;
   },
   write: (ms) => `${ms < 0 ? '-' : '+'}${formatDuration(Math.abs(ms))}`,
@@ -103,8 +103,7 @@ export const share: Codec<number> = {
   read(cursor) {
     const text = take(cursor, 'a percentage');
     const value = /^\d+(\.\d+)?%$/.test(text) ? Number(text.slice(0, -1)) / 100 : Number.NaN;
-    if (!(value >= 0 && value <= 1))
-      throw wrong(cursor, `"${text}" is no share; write a percentage from 0% to 100%`);
+    if (!(value >= 0 && value <= 1)) throw wrong(cursor, `"${text}" is not a percentage from 0% to 100%`);
     return value;
   },
   write: (value) => `${Number((value * 100).toPrecision(12))}%`,
@@ -114,16 +113,16 @@ export const count: Codec<number> = {
   usage: 'COUNT',
   read(cursor) {
     const text = take(cursor, 'a number');
-    if (!/^\d+$/.test(text)) throw wrong(cursor, `"${text}" is no number`);
+    if (!/^\d+$/.test(text)) throw wrong(cursor, `"${text}" is not a number`);
     return Number(text);
   },
   write: String,
 };
 
-/** Any text; in quotes when it is more than one word. */
+/** Arbitrary text, quoted if it contains spaces. */
 export const text: Codec<string> = {
   usage: '"TEXT"',
-  read: (cursor) => take(cursor, 'a text in quotes'),
+  read: (cursor) => take(cursor, 'a quoted string'),
   write: (value) => `"${value}"`,
 };
 
@@ -134,7 +133,7 @@ export function choice<T extends string>(...choices: readonly T[]): Codec<T> {
     read(cursor) {
       const given = take(cursor, usage);
       const found = choices.find((one) => one === given);
-      if (found === undefined) throw wrong(cursor, `"${given}" is none of ${choices.join(', ')}`);
+      if (found === undefined) throw wrong(cursor, `"${given}" is not one of ${choices.join(', ')}`);
       return found;
     },
     write: (value) => value,
@@ -143,15 +142,15 @@ export function choice<T extends string>(...choices: readonly T[]): Codec<T> {
 
 /** A boolean as one of two words. */
 export function either(yes: string, no: string): Codec<boolean> {
-  const words = choice(yes, no);
+  const codec = choice(yes, no);
   return {
-    usage: words.usage,
-    read: (cursor, names) => words.read(cursor, names) === yes,
+    usage: codec.usage,
+    read: (cursor, names) => codec.read(cursor, names) === yes,
     write: (value) => (value ? yes : no),
   };
 }
 
-/** Returns the word at the cursor, and moves the cursor behind it. */
+/** Returns the token at the cursor and advances the cursor. */
 function take(cursor: Cursor, what: string): string {
   const found = cursor.words[cursor.next];
   if (found === undefined) throw new WrongWords(expected(what, cursor));
@@ -159,10 +158,10 @@ function take(cursor: Cursor, what: string): string {
   return found;
 }
 
-/** An error about the word just taken. The cursor goes back to it, as readForm compares how far each form got. */
-function wrong(cursor: Cursor, words: string): WrongWords {
+/** Creates an error for the last token and rewinds to it, because readForm compares how far each form matched. */
+function wrong(cursor: Cursor, message: string): WrongWords {
   cursor.next -= 1;
-  return new WrongWords(words);
+  return new WrongWords(message);
 }
 
 function nameOf(id: number, names: Names): string {

@@ -1,13 +1,13 @@
 /**
- * Combined faults: faults that are nasty together. Each is a situation in which a cluster manager of this kind went wrong once, or
- * would without one of its rules; random times keep it from being the same twice.
+ * Combinations of faults that are dangerous together. Each has caused a failure in a cluster manager of this kind, or
+ * would do so without one of Picket's rules. The timing is randomized.
  */
 import type { Action } from '#src/sim/action.ts';
 import type { Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 import { halves, type Invent, type Later, later, now, orders, pair, soon } from './faults.ts';
 
-/** The network splits, and at that very moment a node dies in one part. */
+/** The network splits, and a node in one partition dies at about the same time. */
 const splitAndKill: Invent = (dice, cluster) => {
   const groups = [...halves(dice, cluster)];
   const node = dice.chance(0.5) ? (cluster.nodes[0] ?? 1) : dice.pick(cluster.nodes);
@@ -22,7 +22,7 @@ const splitAndKill: Invent = (dice, cluster) => {
   ];
 };
 
-/** A node dies; while it is being fenced, another fault hits one of those that are left. */
+/** A node dies, and a second fault hits a surviving node during fencing. */
 const duringFence: Invent = (dice, cluster) => {
   const [dead, other] = pair(dice, cluster);
   const when = cluster.deadtime - 500 + soon(dice, 4_000);
@@ -50,7 +50,7 @@ const duringFence: Invent = (dice, cluster) => {
   ];
 };
 
-/** A daemon is back before it was missed, perhaps twice. */
+/** A daemon restarts before its failure is detected, possibly twice. */
 const restarts: Invent = (dice, { nodes, deadtime }) => {
   const node = dice.pick(nodes);
   const one = (at: number): readonly Later[] => [
@@ -70,7 +70,7 @@ const blackout: Invent = (dice, { nodes }) => {
 };
 
 /** A one-way cut on all links, then perhaps the other direction, too. */
-const deaf: Invent = (dice, cluster) => {
+const oneWayCut: Invent = (dice, cluster) => {
   const [from, to] = pair(dice, cluster);
   return [
     ...now({ kind: 'cut', from, to, oneWay: true }),
@@ -80,7 +80,7 @@ const deaf: Invent = (dice, cluster) => {
 };
 
 /** A node dies, and its fence device fails for a while. */
-const deafDevice: Invent = (dice, { nodes, deadtime }) => {
+const failingDevice: Invent = (dice, { nodes, deadtime }) => {
   const node = dice.pick(nodes);
   const mode = dice.pick(['fails', 'hangs', 'wrong-password', 'does-nothing', 'slow'] as const);
   return [
@@ -91,7 +91,7 @@ const deafDevice: Invent = (dice, { nodes, deadtime }) => {
   ];
 };
 
-/** A BMC on the same power supply as its host: nobody answers for it. */
+/** A host loses power together with its BMC, which then cannot confirm that the host is off. */
 const sharedPower: Invent = (dice, cluster) => {
   const [node, by] = pair(dice, cluster);
   return [
@@ -104,7 +104,7 @@ const sharedPower: Invent = (dice, cluster) => {
 };
 
 /** Recorded datagrams of a node are replayed while it is away, and while it returns. */
-const ghosts: Invent = (dice, { nodes, deadtime }) => {
+const replays: Invent = (dice, { nodes, deadtime }) => {
   const node = dice.pick(nodes);
   return [
     ...now({ kind: dice.pick(['power-off', 'reset']), node }),
@@ -114,8 +114,8 @@ const ghosts: Invent = (dice, { nodes, deadtime }) => {
   ];
 };
 
-/** A node stands still, mostly for longer than deadtime, and goes on as if nothing had been. */
-const sleeper: Invent = (dice, { nodes, deadtime }) => {
+/** A node stalls, usually for longer than deadtime, and then resumes. */
+const stall: Invent = (dice, { nodes, deadtime }) => {
   const node = dice.pick(nodes);
   const kind = dice.pick(['pause', 'stop-daemon'] as const);
   const ms = Math.round(deadtime * dice.between(0.7, 2.5));
@@ -142,7 +142,7 @@ const rolling: Invent = (dice, { nodes }) => {
   ]);
 };
 
-/** A view change is under way when the next one becomes necessary. */
+/** A view change becomes necessary while another is in progress. */
 const twice: Invent = (dice, cluster) => {
   const [first, second] = pair(dice, cluster);
   const again = dice.pick(['power-off', 'break-sessions', 'isolate', 'reset', 'leave'] as const);
@@ -159,7 +159,7 @@ const twice: Invent = (dice, cluster) => {
   ];
 };
 
-/** Several operators at once, at different nodes, while somebody dies. */
+/** Several operators send commands to different nodes concurrently while a node fails. */
 const operators: Invent = (dice, cluster) => [
   ...orders(dice, cluster, 3 + dice.below(5)),
   ...(dice.chance(0.6)
@@ -169,7 +169,7 @@ const operators: Invent = (dice, cluster) => [
   ...cluster.nodes.flatMap((node) => later(15_000 + soon(dice, 20_000), { kind: 'power-on', node })),
 ];
 
-/** A service starts or stops slowly, and meanwhile a node dies: the coordinator, the one at work, or any other. */
+/** Any node, possibly the coordinator or the service's owner, dies during a slow start or stop. */
 const slowly: Invent = (dice, cluster) => {
   const service = dice.pick(cluster.services);
   const operation = dice.pick(['start', 'stop'] as const);
@@ -190,7 +190,7 @@ const slowly: Invent = (dice, cluster) => {
   ];
 };
 
-/** A service crashes again and again, perhaps more often than `max_restarts` allows. */
+/** A service crashes repeatedly, possibly more often than `max_restarts` allows. */
 const crashing: Invent = (dice, { services }) => {
   const service = dice.pick(services);
   return Array.from({ length: 2 + dice.below(3) }, (_, turn) =>
@@ -198,7 +198,7 @@ const crashing: Invent = (dice, { services }) => {
   ).flat();
 };
 
-/** A node that can't store what it promises. */
+/** A node cannot store its promises. */
 const badDisk: Invent = (dice, { nodes, deadtime }) => {
   const [node, dead] = [dice.pick(nodes), dice.pick(nodes)];
   return [
@@ -210,7 +210,7 @@ const badDisk: Invent = (dice, { nodes, deadtime }) => {
   ];
 };
 
-/** Actions of which each makes a service stop where it runs. */
+/** Picks an action that makes a service stop on its current node. */
 function stopping(dice: Dice, { nodes }: RandomCluster, service: string, home: number): readonly Action[] {
   const at = { kind: 'operator', node: dice.pick(nodes), service } as const;
   const away = dice.pick(nodes.filter((id) => id !== home));
@@ -224,20 +224,20 @@ function stopping(dice: Dice, { nodes }: RandomCluster, service: string, home: n
   ]);
 }
 
-/** A service can't be stopped, so it may run on; then its node or the coordinator is gone, cut off, or restarted. */
+/** A service fails to stop and may keep running. Its node or the coordinator then dies, is cut off or restarts. */
 const stuck: Invent = (dice, cluster) => {
   const { nodes, deadtime } = cluster;
   const service = dice.pick(cluster.services);
   const [home, other] = pair(dice, cluster);
   // Among the other nodes the lowest id usually becomes coordinator.
-  const decider = Math.min(...nodes.filter((id) => id !== home));
-  const victim = dice.pick([home, home, other, decider]);
+  const coordinator = Math.min(...nodes.filter((id) => id !== home));
+  const victim = dice.pick([home, home, other, coordinator]);
   const order = { kind: 'operator', node: other, service } as const;
   const fails = { kind: 'behave', service, node: home } as const;
-  const look = dice.pick(['ok', 'ok', 'fail', 'hang'] as const);
+  const monitorManner = dice.pick(['ok', 'ok', 'fail', 'hang'] as const);
   const when = 2_500 + soon(dice, 1_000);
   const then = when + 100 + soon(dice, 2 * deadtime);
-  const doom = dice.pick<Action>([
+  const fault = dice.pick<Action>([
     { kind: 'power-off', node: victim },
     { kind: 'reset', node: victim },
     { kind: 'isolate', node: victim },
@@ -254,10 +254,10 @@ const stuck: Invent = (dice, cluster) => {
     ...later(
       when,
       { ...fails, operation: 'stop', manner: dice.pick(['fail', 'fail', 'hang']) },
-      { ...fails, operation: 'monitor', manner: look },
+      { ...fails, operation: 'monitor', manner: monitorManner },
       ...stopping(dice, cluster, service, home),
     ),
-    ...later(then, doom),
+    ...later(then, fault),
     ...(dice.chance(0.3)
       ? later(then + soon(dice, deadtime), { ...fails, operation: 'stop', manner: 'ok' })
       : []),
@@ -269,18 +269,28 @@ const stuck: Invent = (dice, cluster) => {
     ),
     ...later(back, { ...fails, operation: 'monitor', manner: 'ok' }),
     ...later(back + soon(dice, 15_000), { ...fails, operation: 'stop', manner: 'ok' }),
-    // Mostly an operator stops the service by hand and clears it. Otherwise it waits.
+    // Usually an operator stops the service manually and clears the failure. Otherwise the service stays blocked.
     ...(dice.chance(0.8) ? later(back + 16_000, { ...order, verb: 'disable' }) : []),
     ...later(back + 18_000, { ...order, verb: 'enable' }),
   ];
 };
 
-const PLOTS: readonly Invent[] = [
-  ...[splitAndKill, duringFence, duringFence, restarts, blackout, deaf, deafDevice, sharedPower, ghosts],
-  ...[sleeper, sleeper, flapping, rolling, twice, twice, operators, slowly, slowly, crashing, badDisk],
+const COMBINATIONS: readonly Invent[] = [
+  ...[
+    splitAndKill,
+    duringFence,
+    duringFence,
+    restarts,
+    blackout,
+    oneWayCut,
+    failingDevice,
+    sharedPower,
+    replays,
+  ],
+  ...[stall, stall, flapping, rolling, twice, twice, operators, slowly, slowly, crashing, badDisk],
   ...[stuck, stuck],
 ];
 
 export function combinedFaults(dice: Dice, cluster: RandomCluster): readonly Later[] {
-  return dice.pick(PLOTS)(dice, cluster);
+  return dice.pick(COMBINATIONS)(dice, cluster);
 }

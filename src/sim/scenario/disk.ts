@@ -1,4 +1,4 @@
-/** Claims of scenarios about what a node has on its disk at that moment: which steps of agreement have happened there. */
+/** Scenario assertions about a node's disk, which show the agreement steps that the node has completed. */
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
@@ -33,32 +33,32 @@ export const DISK_FORMS: FormTable<DiskCheck['kind']> = {
   'disk-node': [...DISK, word('node'), field('about', node), field('standing', STANDINGS)],
 };
 
-/** Judges a claim: undefined when it holds, else what is so. `disk`: undefined when nothing readable is on it. */
+/** Evaluates a check like `judge` in checks.ts. `disk` is undefined if there is no readable ledger. */
 export function judgeDisk(
   check: DiskCheck,
   disk: DurableState | undefined,
   name: (node: number) => string,
 ): string | undefined {
-  if (disk === undefined) return 'there is no ledger on it';
+  if (disk === undefined) return 'the disk has no ledger';
   const { view, promised } = disk;
   const ledger = toLedger(disk.records);
   switch (check.kind) {
     case 'disk-view': {
       const members = (view?.members ?? []).map(({ id }) => id);
       const is = members.length === check.nodes.length && members.every((id) => check.nodes.includes(id));
-      return is ? undefined : `it has ${members.map(name).join(' ') || 'none'}`;
+      return is ? undefined : `the disk has ${members.map(name).join(' ') || 'no view'}`;
     }
     case 'disk-promised':
       return promised !== undefined && compareEpochs(promised, view?.epoch) > 0
         ? undefined
-        : 'the last view promised is installed';
+        : 'the last promised view is installed';
     case 'disk-service': {
       const state = (ledger.get(check.service)?.value as ServiceEntry | undefined)?.state;
-      return state === check.state ? undefined : `it has ${state ?? 'no record'}`;
+      return state === check.state ? undefined : `the disk has ${state ?? 'no record'}`;
     }
     case 'disk-node': {
       const { standing } = nodeRecord(ledger, check.about);
-      return standing === check.standing ? undefined : `it has ${standing}`;
+      return standing === check.standing ? undefined : `the disk has ${standing}`;
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Single faults of random scenarios, and how each usually ends: a cable is plugged in again, a disk is exchanged, a
- * daemon started. WEIGHTED says how often each kind comes.
+ * Single faults for random scenarios, each with its usual repair, such as reconnecting a cable or starting a daemon.
+ * WEIGHTED sets their frequencies.
  */
 import type { ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -8,7 +8,7 @@ import type { Action, DeviceMode, DiskMode, Manner } from '#src/sim/action.ts';
 import type { Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 
-/** An action, so many ms after the beginning of the fault that it belongs to. */
+/** An action with its offset in ms from the start of its fault. */
 export interface Later {
   readonly after: Millis;
   readonly what: Action;
@@ -31,7 +31,7 @@ export function later(after: Millis, ...what: readonly Action[]): readonly Later
   return what.map((one) => ({ after: Math.round(after), what: one }));
 }
 
-/** A random time up to `most` in whole tens of ms, short ones more often. */
+/** A random duration up to `most`, in multiples of 10 ms and biased toward short values. */
 export function soon(dice: Dice, most: Millis): Millis {
   return Math.round((dice.between(0, 1) ** 2 * most) / 10) * 10;
 }
@@ -42,7 +42,7 @@ export function pair(dice: Dice, { nodes }: RandomCluster): readonly [number, nu
   return [first, dice.pick(nodes.filter((id) => id !== first))];
 }
 
-/** Two groups of all nodes, none of them empty. */
+/** Splits the nodes into two nonempty groups. */
 export function halves(
   dice: Dice,
   { nodes }: RandomCluster,
@@ -60,7 +60,7 @@ function command(dice: Dice, { nodes, services }: RandomCluster): Action {
   return hasTarget ? { ...fields, target: dice.pick(nodes) } : fields;
 }
 
-/** Operators' commands within a few seconds; most that stop or freeze a service are taken back later. */
+/** Operator commands within a few seconds. Most commands that stop or freeze a service are reverted later. */
 export function orders(dice: Dice, cluster: RandomCluster, count: number): readonly Later[] {
   return Array.from({ length: count }, () => {
     const what = command(dice, cluster);
@@ -83,7 +83,7 @@ const UNDO: Partial<Record<ServiceVerb, 'enable' | 'thaw'>> = {
   freeze: 'thaw',
 };
 
-/** The end of a fault, after a while; now and then it lasts until everything is repaired. */
+/** Schedules the end of a fault. Occasionally the fault lasts until the final repair. */
 function until(dice: Dice, most: Millis, what: Action): readonly Later[] {
   return dice.chance(0.9) ? later(200 + soon(dice, most), what) : [];
 }
@@ -185,7 +185,7 @@ const disk: Invent = (dice, { nodes }) => {
   ];
 };
 
-/** The power goes while an operator's directive is being stored, on a disk that is mostly slow. */
+/** Power is lost while a directive is being written, usually to a slow disk. */
 const tear: Invent = (dice, { nodes, services }) => {
   const node = dice.pick(nodes);
   const at = dice.pick(nodes);
@@ -218,7 +218,7 @@ const behave: Invent = (dice, { nodes, services }) => {
   const service = dice.pick(services);
   const node = dice.pick(nodes);
   const operation = dice.pick(['start', 'start', 'stop', 'monitor'] as const);
-  // Failed stops are rare: such a service waits for an operator, and takes part in nothing any more.
+  // Failed stops are kept rare, because the service then waits for an operator for the rest of the run.
   const manners: readonly Manner[] =
     operation === 'stop' ? ['slow', 'slow', 'fail'] : ['fail', 'hang', 'slow'];
   const fields = { kind: 'behave', service, node, operation } as const;

@@ -1,6 +1,6 @@
 /**
- * Forms for the lines of a scenario: a list of pieces says how an action or a check is written, and the same list reads
- * it, so that whatever is printed can be read again.
+ * The grammar of scenario lines. One list of pieces both prints and parses an action or check, so that all printed
+ * output can be parsed again.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 
@@ -19,7 +19,7 @@ export function namesOf({ nodes, heartbeat, services }: ClusterConfig): Names {
   };
 }
 
-/** An error in a line, with what is allowed there. */
+/** A syntax error in a line. The message includes the expected syntax. */
 export class WrongWords extends Error {
   override readonly name = 'WrongWords';
 }
@@ -34,9 +34,9 @@ type Fields = Record<string, unknown>;
 export interface Piece {
   /** Text of the piece in a usage line: `NODE`, `[on LINK]`. */
   readonly usage: string;
-  /** Reads the words of the piece, and sets its fields. Throws WrongWords. */
+  /** Parses the piece and sets its fields. Throws WrongWords. */
   read(cursor: Cursor, into: Fields, names: Names): void;
-  /** Words of the piece; undefined when the action or check lacks its field. */
+  /** Prints the piece, or returns undefined if the action or check lacks its field. */
   write(from: Fields, names: Names): string | undefined;
 }
 
@@ -81,7 +81,7 @@ export function field<T>(name: string, codec: Codec<T>): Piece {
   };
 }
 
-/** All of the pieces or none; the first of them is a word, which tells whether they are there. */
+/** An optional group. Its first piece is a keyword that indicates whether the group is present. */
 export function optional(...pieces: readonly Piece[]): Piece {
   return {
     usage: `[${pieces.map(({ usage }) => usage).join(' ')}]`,
@@ -113,7 +113,7 @@ export function usageOf(form: Form): string {
   return form.pieces.map(({ usage }) => usage).join(' ');
 }
 
-/** Reads a line by the form that fits. Throws WrongWords, with what the nearest form allows. */
+/** Parses a line with the matching form. Throws WrongWords with the syntax of the closest forms. */
 export function readForm<T>(forms: readonly Form[], words: readonly string[], names: Names): T {
   let furthest = 0;
   let wrong: readonly string[] = [];
@@ -122,36 +122,36 @@ export function readForm<T>(forms: readonly Form[], words: readonly string[], na
     const fields: Fields = { kind: form.kind };
     try {
       for (const piece of form.pieces) piece.read(cursor, fields, names);
-      if (cursor.next < words.length) throw new WrongWords(`nothing may follow, not "${rest(cursor)}"`);
+      if (cursor.next < words.length) throw new WrongWords(`unexpected "${rest(cursor)}" at the end`);
       return fields as T;
     } catch (error) {
       if (!(error instanceof WrongWords)) throw error;
-      const words = `${error.message}; it is written: ${usageOf(form)}`;
-      if (cursor.next > furthest) wrong = [words];
-      else if (cursor.next === furthest && furthest > 0) wrong = [...wrong, words];
+      const message = `${error.message}; usage: ${usageOf(form)}`;
+      if (cursor.next > furthest) wrong = [message];
+      else if (cursor.next === furthest && furthest > 0) wrong = [...wrong, message];
       furthest = Math.max(furthest, cursor.next);
     }
   }
   if (furthest > 0) throw new WrongWords(wrong.join('; or '));
   const heads = [...new Set(forms.map(({ pieces }) => pieces[0]?.usage))].sort();
-  throw new WrongWords(`what is "${words[0] ?? ''}"? There is: ${heads.join(', ')}`);
+  throw new WrongWords(`unknown keyword "${words[0] ?? ''}"; expected one of: ${heads.join(', ')}`);
 }
 
 export function writeForm(forms: readonly Form[], thing: { readonly kind: string }, names: Names): string {
   const form = forms.find(({ kind }) => kind === thing.kind);
-  if (form === undefined) throw new Error(`no words for ${thing.kind}`);
+  if (form === undefined) throw new Error(`no syntax is defined for ${thing.kind}`);
   const words = form.pieces.map((piece) => piece.write(thing as unknown as Fields, names));
   return words.filter((one) => one !== undefined && one !== '').join(' ');
 }
 
-/** The words of a line; what stands in double quotes is one word. */
+/** Splits a line into tokens. Text in double quotes is one token. */
 export function wordsOf(line: string): readonly string[] {
   return [...line.matchAll(/"([^"]*)"|\S+/g)].map((match) => match[1] ?? match[0]);
 }
 
 export function expected(what: string, cursor: Cursor): string {
   const found = cursor.words[cursor.next];
-  return `${what} is missing${found === undefined ? ' at the end' : ` before "${rest(cursor)}"`}`;
+  return `expected ${what}${found === undefined ? ' at the end' : ` before "${rest(cursor)}"`}`;
 }
 
 function rest({ words, next }: Cursor): string {

@@ -1,7 +1,6 @@
 /**
- * Guests in random scenarios: services that operators move without a stop, and hosts, daemons and cables that fail in
- * the middle of that. They come on top of a seed's other actions, with dice of their own, in one scenario of four; the
- * others stay the same.
+ * Adds live migrations, and host, daemon and cable faults during them, to one in four random scenarios. A separate
+ * random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Manner, Planned } from '#src/sim/action.ts';
@@ -13,7 +12,7 @@ const SALT = 0x6e57;
 const DISK_SALT = 0x6d15;
 const ONE_OF = 4;
 const WHICH = 2;
-/** Latest time for a fault after the beginning of a migration: longer than most migrations take. */
+/** The maximum delay from the start of a migration to a fault. Most migrations are shorter than this. */
 const MIDDLE_MS: Millis = 4_000;
 const HEALED_MS: Millis = 25_000;
 const MANNERS: readonly Manner[] = [
@@ -28,13 +27,13 @@ const MANNERS: readonly Manner[] = [
   'torn',
 ];
 
-function isAbout(seed: number): boolean {
+function appliesTo(seed: number): boolean {
   return seed % ONE_OF === WHICH;
 }
 
-/** The cluster with most of its services as guests; on two nodes, some of them stand on DRBD devices. */
+/** Turns most services into guests. In a two-node cluster, some of them get DRBD disks. */
 export function withGuests(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!isAbout(seed)) return cluster;
+  if (!appliesTo(seed)) return cluster;
   const dice = createDice(seed ^ SALT);
   const xml = cluster.xml.replaceAll(/<sim name="(\w+)"\/>/g, (own) =>
     dice.chance(0.8) ? own.replace('<sim', '<simguest') : own,
@@ -51,23 +50,23 @@ export function withGuests(seed: number, cluster: RandomCluster): RandomCluster 
 }
 
 export function migrations(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (!isAbout(seed)) return [];
+  if (!appliesTo(seed)) return [];
   const dice = createDice(seed ^ (SALT + 1));
   const plan: Planned[] = [];
   for (let at = 20_000 + dice.below(20_000); at < length; at += 3_000 + dice.below(14_000)) {
     const service = dice.pick(cluster.services);
-    // The target may be the node on which the guest runs, and Picket refuses then: a scenario is made before its run.
+    // The plan is made in advance, so the target may be the guest's current node. Picket then refuses the migration.
     const [node, target] = pair(dice, cluster);
     const manner = dice.pick(MANNERS);
     for (const source of cluster.nodes)
       plan.push({ at, what: { kind: 'behave', service, node: source, operation: 'migrate', manner } });
     plan.push({ at, what: { kind: 'operator', node, verb: 'migrate', service, target } });
-    if (dice.chance(0.7)) plan.push(...trouble(dice, cluster, service, at, target));
+    if (dice.chance(0.7)) plan.push(...migrationFault(dice, cluster, service, at, target));
   }
   return [...plan, ...decisions(seed, cluster, length)];
 }
 
-/** Operators who let a copy of a DRBD device count, with or without a reason to. */
+/** Operators who choose a copy of a DRBD device, whether or not that is justified. */
 function decisions(seed: number, { xml, nodes }: RandomCluster, length: Millis): readonly Planned[] {
   const resources = [...xml.matchAll(/<drbd name="(\w+)"/g)].map(([, name = '']) => name);
   const dice = createDice(seed ^ (DISK_SALT + 1));
@@ -78,7 +77,7 @@ function decisions(seed: number, { xml, nodes }: RandomCluster, length: Millis):
   }));
 }
 
-function trouble(
+function migrationFault(
   dice: Dice,
   cluster: RandomCluster,
   service: string,
@@ -111,7 +110,7 @@ function trouble(
       target,
     },
   ]);
-  const plan: Planned[] = [{ at: when, what: sound(what) }];
+  const plan: Planned[] = [{ at: when, what: withValidTarget(what) }];
   const again = (after: Millis, one: Action): void => void plan.push({ at: when + after, what: one });
   if (what.kind === 'power-off') again(5_000 + dice.below(HEALED_MS), { kind: 'power-on', node });
   if (what.kind === 'leave') again(5_000 + dice.below(HEALED_MS), { kind: 'start-daemon', node });
@@ -124,7 +123,7 @@ function trouble(
 }
 
 /** Drops the target of commands that take none. */
-function sound(what: Action): Action {
+function withValidTarget(what: Action): Action {
   if (what.kind !== 'operator' || what.verb === 'migrate' || what.verb === 'relocate') return what;
   const { target: _, ...rest } = what;
   return rest;

@@ -1,7 +1,7 @@
 /**
- * Hosts whose end of the network fails in random scenarios: interfaces, addresses, routes, what the kernel answers to
- * their sockets, a smaller MTU on the way, and nodes that come back with another key. They come on top of a seed's
- * other actions, with dice of their own, in one scenario of five; the others stay the same.
+ * Adds host network faults to one in five random scenarios: failed interfaces, addresses, routes and socket calls, a
+ * reduced path MTU, and nodes that return with a different key. A separate random generator leaves the seed's other
+ * actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned } from '#src/sim/action.ts';
@@ -14,7 +14,7 @@ import { type Later, later, now, soon } from './faults.ts';
 const SALT = 0x4057;
 const ONE_OF = 5;
 const WHICH = 2;
-/** MTUs from shorter than a heartbeat to longer than whatever two nodes send each other. */
+/** These range from smaller than a heartbeat to larger than any message between two nodes. */
 const MTUS: readonly number[] = [150, 300, 400, 450, 500, 600, 800, 1_200];
 const CALLS: readonly SocketCall[] = ['bind', 'connect', 'send'];
 
@@ -29,7 +29,7 @@ export function hostFaults(seed: number, cluster: RandomCluster, length: Millis)
   return plan.filter((planned) => planned.at < length);
 }
 
-/** The end of a fault, after a while; now and then it lasts until everything is repaired. */
+/** Schedules the end of a fault. Occasionally the fault lasts until the final repair. */
 function ends(dice: Dice, what: Action): readonly Later[] {
   return dice.chance(0.85) ? later(500 + soon(dice, 60_000), what) : [];
 }
@@ -48,7 +48,7 @@ const socketFails: Invent = (dice, { nodes, links }) => {
   return [...begin, ...restarts(dice, node), ...ends(dice, { ...at, error: 'ok' })];
 };
 
-/** Restarts the daemon in half of the cases: errors of opening a socket show with the next daemon only. */
+/** Restarts the daemon half of the time, because errors in opening a socket appear only at startup. */
 function restarts(dice: Dice, node: number): readonly Later[] {
   return dice.chance(0.5) ? later(soon(dice, 10_000), { kind: 'restart-daemon', node }) : [];
 }
@@ -64,7 +64,7 @@ const smallerMtu: Invent = (dice, { links }) => {
   ];
 };
 
-/** A node comes back with another key, and neither side hears the other until somebody copies the key file. */
+/** A node returns with a different key and cannot communicate until an operator copies the key file. */
 const otherKey: Invent = (dice, { nodes }) => {
   const node = dice.pick(nodes);
   const file = dice.pick(['own', 'other-cluster'] as const);

@@ -1,8 +1,7 @@
 /**
- * Faults of two nodes in random scenarios, where each is all that the other has: BMCs that cut the power seconds after
- * they said ok, a daemon that restarts while the other node dies, and both off until one gets its power back. They come
- * on top of a seed's other actions, with dice of their own, in every other scenario of two nodes; the others stay the
- * same.
+ * Adds faults specific to two-node clusters to half of their random scenarios: BMCs that cut the power seconds after
+ * acknowledging, a node that dies while its peer's daemon restarts, and a power outage after which only one host boots.
+ * A separate random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
@@ -25,7 +24,7 @@ export function pairFaults(seed: number, cluster: RandomCluster, length: Millis)
     ? cluster.nodes.map((node) => ({ at: 0, what: { kind: 'device', node, mode: 'late', ms } }))
     : [];
   for (let at = 30_000 + dice.below(30_000); at < length; at += 40_000 + dice.below(60_000))
-    for (const { after, what } of dice.pick(PLOTS)(dice, cluster)) plan.push({ at: at + after, what });
+    for (const { after, what } of dice.pick(FAULTS)(dice, cluster)) plan.push({ at: at + after, what });
   return plan.filter((planned) => planned.at < length);
 }
 
@@ -37,7 +36,7 @@ const cutApart: Invent = (dice, cluster) => {
   ];
 };
 
-/** A node dies while the other's daemon restarts, as in an update: a short window, but each node goes through it. */
+/** A node dies while its peer's daemon restarts. The window is short, but every upgrade opens it on each node. */
 const diesDuringRestart: Invent = (dice, cluster) => {
   const [restarts, dies] = pair(dice, cluster);
   const way = dice.pick(['restart-daemon', 'kill-daemon'] as const);
@@ -49,7 +48,7 @@ const diesDuringRestart: Invent = (dice, cluster) => {
   ];
 };
 
-/** The mains are back for both, but only one host starts by itself: its BMC decides that. */
+/** Mains power returns for both hosts, but only one has a BMC that is set to power it on automatically. */
 const oneReturns: Invent = (dice, cluster) => {
   const [first, other] = pair(dice, cluster);
   const back = 2_000 + soon(dice, 10_000);
@@ -61,4 +60,4 @@ const oneReturns: Invent = (dice, cluster) => {
   ];
 };
 
-const PLOTS: readonly Invent[] = [cutApart, cutApart, diesDuringRestart, oneReturns];
+const FAULTS: readonly Invent[] = [cutApart, cutApart, diesDuringRestart, oneReturns];

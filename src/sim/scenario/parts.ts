@@ -1,7 +1,7 @@
 /**
- * Services in random scenarios of which a part may fail on its own: a second resource, restarted alone or not critical,
- * its crashes, and operators who want it back. They come on top of a seed's other actions, with dice of their own, in
- * one scenario of four; the others stay the same.
+ * Adds partial service failures to one in four random scenarios. Each service gets a second resource that is either
+ * restarted independently or not critical. That resource crashes, and operators recover it. A separate random generator
+ * leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
@@ -11,13 +11,13 @@ import type { RandomCluster } from './cluster.ts';
 const SALT = 0xba57;
 const ONE_OF = 4;
 
-function isAbout(seed: number): boolean {
+function appliesTo(seed: number): boolean {
   return seed % ONE_OF === 1;
 }
 
 /** The cluster with a second resource, `NAME-part`, in each of its services. */
 export function withParts(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!isAbout(seed)) return cluster;
+  if (!appliesTo(seed)) return cluster;
   const dice = createDice(seed ^ SALT);
   const xml = cluster.xml.replaceAll(
     /<sim name="(\w+)"\/>/g,
@@ -34,7 +34,7 @@ function independent(dice: Dice): string {
 }
 
 export function partFailures(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (!isAbout(seed)) return [];
+  if (!appliesTo(seed)) return [];
   const dice = createDice(seed ^ (SALT + 1));
   const plan: Planned[] = [];
   for (let at = 15_000 + dice.below(20_000); at < length; at += 3_000 + dice.below(25_000)) {

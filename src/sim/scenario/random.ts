@@ -1,6 +1,6 @@
 /**
- * Random scenarios: a cluster, and some five minutes dense with faults, from a seed alone. They end with everything
- * repaired, so that the cluster has to recover by itself.
+ * Generates a random scenario from a seed: a cluster and about five minutes of frequent faults. All faults are repaired
+ * at the end, and the cluster must then recover automatically.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned, Simulation } from '#src/sim/action.ts';
@@ -23,15 +23,15 @@ import { withWatchdogs } from './watchdogs.ts';
 const SHORTEST_MS = 200_000;
 const LONGEST_MS = 320_000;
 
-/** The same seed gives the same scenario, on every machine. `nodes`: clusters of that size only. */
+/** The same seed gives the same scenario on every machine. `nodes` fixes the cluster size. */
 export function randomSimulation(seed: number, { nodes }: { readonly nodes?: number } = {}): Simulation {
   const dice = createDice(seed);
   const plain = withParts(seed, randomCluster(dice.fork(), nodes));
   const cluster = withStorage(seed, withGuests(seed, withWatchdogs(seed, plain)));
   const length = Math.round(dice.between(SHORTEST_MS, LONGEST_MS) / 1_000) * 1_000;
   const plan: Planned[] = [...boots(dice, cluster)];
-  const temper = dice.pick<readonly Pause[]>(TEMPERS);
-  for (let at = 3_000 + soon(dice, 30_000); at < length; at += pause(dice, temper)) {
+  const pattern = dice.pick<readonly Pause[]>(PATTERNS);
+  for (let at = 3_000 + soon(dice, 30_000); at < length; at += pause(dice, pattern)) {
     const found = dice.chance(0.4) ? combinedFaults(dice, cluster) : randomFault(dice, cluster);
     plan.push(...placed(found, at, length));
   }
@@ -42,11 +42,11 @@ export function randomSimulation(seed: number, { nodes }: { readonly nodes?: num
   plan.push(...withdrawals(seed, cluster, length));
   plan.push(...bmcRestarts(seed, cluster, length));
   plan.push(...advised(seed, cluster, length));
-  // Sorting is stable: within one instant the order of the plan stays.
+  // The sort is stable, so simultaneous actions keep their order.
   return withDiscardedCopy({ xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length });
 }
 
-/** Boots all hosts, mostly at once; sometimes one comes much later. */
+/** Boots all hosts at about the same time. Occasionally one boots much later. */
 function boots(dice: Dice, { nodes }: RandomCluster): readonly Planned[] {
   const late = dice.chance(0.15) ? dice.pick(nodes) : undefined;
   return nodes.map((node) => ({
@@ -64,8 +64,8 @@ function placed(found: readonly Later[], at: Millis, length: Millis): readonly P
 /** Shortest and longest time until the next fault. */
 type Pause = readonly [Millis, Millis];
 
-/** Rhythms of faults: some give the cluster time to act, some come in bursts with peace between them. */
-const TEMPERS: readonly (readonly Pause[])[] = [
+/** Fault patterns. Some give the cluster time to react, while others come in bursts with quiet periods between. */
+const PATTERNS: readonly (readonly Pause[])[] = [
   [
     [0, 500],
     [1_000, 8_000],
@@ -86,7 +86,7 @@ const TEMPERS: readonly (readonly Pause[])[] = [
   ],
 ];
 
-function pause(dice: Dice, temper: readonly Pause[]): Millis {
-  const [least, most] = dice.pick(temper);
+function pause(dice: Dice, pattern: readonly Pause[]): Millis {
+  const [least, most] = dice.pick(pattern);
   return Math.round(dice.between(least, most) / 10) * 10;
 }

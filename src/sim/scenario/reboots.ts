@@ -1,6 +1,6 @@
 /**
- * Reboots that operators ask for in random scenarios. They come on top of a seed's other actions, with dice of their
- * own, in one scenario of four; the others stay the same.
+ * Adds operator-requested reboots to one in four random scenarios. A separate random generator leaves the seed's other
+ * actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';

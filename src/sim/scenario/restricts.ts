@@ -1,6 +1,6 @@
 /**
- * Operators' restrictions in random scenarios: standby, lock, maintenance, and mostly their end. They come on top of a
- * seed's other actions, with dice of their own, in one scenario of four; the others stay the same.
+ * Adds standby, lock and maintenance directives, most of which are lifted later, to one in four random scenarios. A
+ * separate random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';

@@ -1,4 +1,4 @@
-/** Runs a scenario in a simulated world. Returns the rule that broke, the log, and the claims that did not hold. */
+/** Runs a scenario in a simulated world and returns any violation, the log and the failed checks. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type DurableState, decode } from '#src/membership/ledger-store.ts';
@@ -14,16 +14,16 @@ import { namesOf } from './forms.ts';
 import type { Scenario, Step } from './text.ts';
 
 export interface Broken {
-  /** `S1` .. `L2`; `error` for an error that no daemon should have met. */
+  /** `S1` .. `L2`, or `error` for an unexpected exception. */
   readonly rule: string;
-  /** ms since the beginning of the scenario. */
+  /** Milliseconds since the start of the scenario. */
   readonly at: Millis;
   readonly words: string;
 }
 
 export interface Outcome {
   readonly violation: Broken | undefined;
-  /** Events of all nodes and what really happened: `30.0s  node2  peer.late  ...`. */
+  /** The events of all nodes and of the world, such as `30.0s  node2  peer.late  ...`. */
   readonly log: readonly string[];
   /** Number of actions and consequences that really had an effect, by kind. */
   readonly faults: Readonly<Record<string, number>>;
@@ -32,14 +32,14 @@ export interface Outcome {
 }
 
 export interface ScenarioOutcome extends Outcome {
-  /** Claims that did not hold: line of the file (1-based), and what was so instead. */
+  /** The failed checks, each with its 1-based line number and the actual state. */
   readonly refuted: readonly { readonly line: number; readonly words: string }[];
 }
 
-/** Runs a scenario and repairs everything: the cluster must recover by itself. Never rejects for what a daemon did. */
+/** Runs a scenario, repairs all faults and requires automatic recovery. Daemon errors are returned, not thrown. */
 export function runSimulation(simulation: Simulation): Promise<Outcome> {
   const { config } = readSimulationConfig(simulation.xml, 'cluster.xml');
-  return play(config, simulation, simulation.plan, 'mend');
+  return execute(config, simulation, simulation.plan, 'mend');
 }
 
 /** Runs a scenario with the checks and the ending of its file. */
@@ -47,10 +47,10 @@ export function runScenario(
   { config, simulation, steps, ending }: Scenario,
   options?: WorldOptions,
 ): Promise<ScenarioOutcome> {
-  return play(config, simulation, steps, ending, options);
+  return execute(config, simulation, steps, ending, options);
 }
 
-async function play(
+async function execute(
   config: ClusterConfig,
   simulation: Simulation,
   steps: readonly Step[],
@@ -68,7 +68,7 @@ async function play(
       else {
         const wrong = judge(step.check, witnessed(world));
         if (wrong === undefined) continue;
-        refuted.push({ line: step.line, words: `${writeCheck(step.check, names)}: not so: ${wrong}` });
+        refuted.push({ line: step.line, words: `${writeCheck(step.check, names)}: check failed: ${wrong}` });
       }
     }
     await world.run(Math.max(0, simulation.length - world.now));
@@ -102,7 +102,7 @@ function witnessed(world: World): Witnessed {
       name,
       on: powered,
       disk: ledgerOn(disk),
-      // A daemon that stands still answers nobody.
+      // A stalled daemon does not respond.
       status: still ? undefined : daemon?.status(),
     })),
     services: world.config.services.map(({ id }) => id),

@@ -1,21 +1,21 @@
 /**
- * Makes a scenario that breaks a rule as small as it can: fewer actions, services and nodes, as long as the same rule still
- * breaks. For the person who has to understand it.
+ * Minimizes a failing scenario for debugging by removing actions, services and nodes as long as it still violates the
+ * same rule.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned, Simulation } from '#src/sim/action.ts';
 import { readSimulationConfig } from './config.ts';
 
 export interface ShrinkOptions {
-  /** Time at which the rule broke in the scenario as it is. */
+  /** The time of the violation in the original scenario. */
   readonly brokeAt: Millis;
-  /** Whether the same rule breaks in this one. */
+  /** Whether a candidate violates the same rule. */
   breaks(simulation: Simulation): Promise<boolean>;
-  /** False when the time for shrinking is over: what was reached until then is the result. */
+  /** Returns false when the time budget is exhausted. The best scenario so far is then the result. */
   mayGoOn(): boolean;
 }
 
-/** Never rejects because of a candidate: one that is no valid scenario any more counts as one that does not break. */
+/** An invalid candidate is treated as passing and never causes a rejection. */
 export async function shrink(simulation: Simulation, options: ShrinkOptions): Promise<Simulation> {
   const breaks = async (candidate: Simulation): Promise<boolean> =>
     options.mayGoOn() && isSimulation(candidate) && (await options.breaks(candidate));
@@ -34,7 +34,7 @@ export async function shrink(simulation: Simulation, options: ShrinkOptions): Pr
 
 type Breaks = (candidate: Simulation) => Promise<boolean>;
 
-/** The first candidate that breaks, else the scenario itself. */
+/** Returns the first failing candidate, or else the original scenario. */
 async function firstOf(
   candidates: readonly Simulation[],
   simulation: Simulation,
@@ -49,7 +49,7 @@ function shortened(simulation: Simulation, brokeAt: Millis): Simulation {
   return { ...simulation, length, plan: simulation.plan.filter(({ at }) => at <= brokeAt) };
 }
 
-/** Leaves out all actions of a kind at once: most have nothing to do with the broken rule. */
+/** Removes entire kinds of actions, because most are irrelevant to the violation. */
 async function fewerKinds(simulation: Simulation, breaks: Breaks): Promise<Simulation> {
   let best = simulation;
   for (const kind of new Set(simulation.plan.map(({ what }) => what.kind))) {
@@ -59,7 +59,7 @@ async function fewerKinds(simulation: Simulation, breaks: Breaks): Promise<Simul
   return best;
 }
 
-/** Zeller's ddmin: leaves out ever smaller pieces, until no single action can be missed. */
+/** Zeller's ddmin, which removes progressively smaller chunks until no single action can be removed. */
 async function fewerActions(simulation: Simulation, breaks: Breaks): Promise<Simulation> {
   let best = simulation;
   let size = Math.ceil(best.plan.length / 2);
@@ -89,7 +89,7 @@ async function fewerServices(simulation: Simulation, breaks: Breaks): Promise<Si
   return best;
 }
 
-/** Leaves out nodes, from the last one downwards, so that ids stay without gaps where possible. */
+/** Removes nodes starting with the last, so that IDs stay contiguous where possible. */
 async function fewerNodes(simulation: Simulation, breaks: Breaks): Promise<Simulation> {
   let best = simulation;
   for (const { id, name } of readSimulationConfig(simulation.xml, 'scenario').config.nodes.toReversed()) {

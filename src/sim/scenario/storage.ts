@@ -1,6 +1,6 @@
 /**
- * A cluster file system on all nodes of some random clusters, with services that stand on it; on two nodes it may be on a DRBD device
- * that both write. Seeds that tests and tools record with what they show are lower than the first of these.
+ * Adds a cluster file system and dependent services to some random clusters. With two nodes, it may be on a dual-primary
+ * DRBD device. Seeds below FIRST are excluded, because tests and tools have recorded their results.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
@@ -11,14 +11,14 @@ const SALT = 0x9f52;
 const FIRST = 1_000;
 const ONE_OF = 5;
 
-function isAbout(seed: number): boolean {
+function appliesTo(seed: number): boolean {
   return seed >= FIRST && seed % ONE_OF === 0;
 }
 
-/** Kernels that give the file system up: the host has to be reset. */
+/** File system withdrawals, which require a host reset. */
 export function withdrawals(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
   const dice = createDice(seed ^ (SALT + 1));
-  if (!isAbout(seed) || dice.chance(0.4)) return [];
+  if (!appliesTo(seed) || dice.chance(0.4)) return [];
   const planned = Array.from({ length: 1 + dice.below(2) }, () => {
     const node = dice.pick(nodes);
     const service = `service:storage@node${node}`;
@@ -32,7 +32,7 @@ export function withdrawals(seed: number, { nodes }: RandomCluster, length: Mill
 }
 
 export function withStorage(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!isAbout(seed)) return cluster;
+  if (!appliesTo(seed)) return cluster;
   const dice = createDice(seed ^ SALT);
   const lines = cluster.xml.split('\n').map((line) => {
     const mayDepend = /^\s*<service /.test(line) && !line.includes(' depend=') && dice.chance(0.6);

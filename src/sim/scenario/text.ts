@@ -1,6 +1,6 @@
 /**
- * Scenario files: a scenario as text, with claims and the log that is expected. For people first; what a failing seed
- * prints reads like what a person writes. The format: test/scenarios/README.md.
+ * Parses and prints scenario files, which contain actions, checks and the expected log. A failing seed is printed in the
+ * same readable format. See test/scenarios/README.md.
  */
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -14,7 +14,7 @@ import { type Names, namesOf, WrongWords, wordsOf } from './forms.ts';
 /** One line of the scenario. */
 export type Step =
   | { readonly at: Millis; readonly what: Action }
-  /** `line`: its line in the file, 1-based. */
+  /** `line` is the 1-based line number. */
   | { readonly at: Millis; readonly check: Check; readonly line: number };
 
 export interface Scenario {
@@ -24,9 +24,9 @@ export interface Scenario {
   readonly cluster: string;
   readonly simulation: Simulation;
   readonly config: ClusterConfig;
-  /** Actions and claims, in the order of the file. */
+  /** The actions and checks in file order. */
   readonly steps: readonly Step[];
-  /** `mend`: at the end everything is repaired, and the cluster has to recover by itself (L1, L2). */
+  /** With `mend`, all faults are repaired at the end and the cluster must recover automatically (L1, L2). */
   readonly ending: 'end' | 'mend';
   /** The lines under `expect`, without indentation; undefined when there is no such part. */
   readonly expected: readonly string[] | undefined;
@@ -45,7 +45,7 @@ const INDENT = '  ';
 /** Width of `3600.0s`. */
 const WIDEST_TIME = 7;
 
-/** `readCluster` gives the text of a file in clusters/, or undefined. Throws ScenarioError. */
+/** `readCluster` returns the contents of a file in clusters/, or undefined. Throws ScenarioError. */
 export function parseScenario(
   text: string,
   file: string,
@@ -56,11 +56,11 @@ export function parseScenario(
   const cluster = reader.value('cluster', 'a file in clusters/, or "inline" with the XML indented below');
   const xmlLine = reader.line;
   const xml = cluster === INLINE ? reader.block() : readCluster(cluster);
-  if (xml === undefined) throw new ScenarioError(file, xmlLine, `there is no clusters/${cluster}`);
+  if (xml === undefined) throw new ScenarioError(file, xmlLine, `clusters/${cluster} does not exist`);
   const config = configOf(xml, file, xmlLine, cluster);
   const names = namesOf(config);
   const seedText = reader.value('seed', 'a number');
-  if (!/^\d+$/.test(seedText)) throw reader.wrong(`"${seedText}" is no seed; write a number`);
+  if (!/^\d+$/.test(seedText)) throw reader.wrong(`invalid seed "${seedText}"; expected a number`);
   const { steps, ending, length } = readSteps(reader, names);
   const expected = reader.expected();
   const plan = steps.flatMap((step) => ('what' in step ? [{ at: step.at, what: step.what }] : []));
@@ -68,7 +68,7 @@ export function parseScenario(
   return { title, cluster, simulation, config, steps, ending, expected };
 }
 
-/** {@link parseScenario} reads it back as the same scenario. */
+/** The inverse of {@link parseScenario}. */
 export function printScenario(
   scenario: Pick<Scenario, 'title' | 'cluster' | 'simulation' | 'steps' | 'ending' | 'expected'>,
   names: Names,
@@ -91,7 +91,7 @@ export function printScenario(
   return `${lines.join('\n')}\n`;
 }
 
-/** A scenario that came from a seed, as a scenario of its own. */
+/** Prints a generated scenario as a standalone file. */
 export function printSimulation(simulation: Simulation, title: string): string {
   const names = namesOf(readSimulationConfig(simulation.xml, 'cluster.xml').config);
   return printScenario(
@@ -100,7 +100,7 @@ export function printSimulation(simulation: Simulation, title: string): string {
   );
 }
 
-/** The text with another log under `expect`; everything above stays to the letter. */
+/** Replaces the log under `expect` and preserves everything above it. */
 export function withExpected(text: string, log: readonly string[]): string {
   const lines = text.trimEnd().split('\n');
   const from = lines.findIndex((line) => line.trimEnd() === 'expect');
@@ -108,7 +108,7 @@ export function withExpected(text: string, log: readonly string[]): string {
   return `${[...above, 'expect', ...log.map(logLine)].join('\n')}\n`;
 }
 
-/** Pads the time of a line, so that times stand below each other. */
+/** Right-aligns the timestamp of a line. */
 function logLine(line: string): string {
   return `${INDENT}${line.replace(/^\S+/, (when) => when.padStart(WIDEST_TIME))}`;
 }
@@ -135,7 +135,7 @@ function createReader(text: string, file: string) {
   const lines = text.split('\n').map((line) => line.trimEnd());
   let next = 0;
 
-  const isNothing = (line: string): boolean => line === '' || line.trimStart().startsWith('#');
+  const isIgnored = (line: string): boolean => line === '' || line.trimStart().startsWith('#');
   const reader = {
     /** Number of the line that was read last, 1-based. */
     get line() {
@@ -149,13 +149,13 @@ function createReader(text: string, file: string) {
     },
     /** The next line that is neither empty nor a comment; undefined at the end. */
     take(): string | undefined {
-      while (next < lines.length && isNothing(lines[next] ?? '')) next += 1;
+      while (next < lines.length && isIgnored(lines[next] ?? '')) next += 1;
       return lines[next++];
     },
     value(key: string, what: string): string {
       const [found, ...rest] = (reader.take() ?? '').split(' ');
       if (found !== key || rest.length !== 1)
-        throw reader.wrong(`here stands "${key}" and ${what}, not "${found}"`);
+        throw reader.wrong(`expected "${key}" followed by ${what}, but found "${found}"`);
       return rest[0] ?? '';
     },
     /** Indented lines, without the indentation. */
@@ -168,7 +168,7 @@ function createReader(text: string, file: string) {
     expected(): readonly string[] | undefined {
       const key = reader.take();
       if (key === undefined) return undefined;
-      if (key !== 'expect') throw reader.wrong(`after the end stands "expect" or nothing, not "${key}"`);
+      if (key !== 'expect') throw reader.wrong(`only "expect" may follow the end, but found "${key}"`);
       const found = lines.slice(next).map((line) => line.trimStart());
       while (found.at(-1) === '') found.pop();
       return found;
@@ -185,20 +185,21 @@ function readSteps(
   let last = 0;
   for (;;) {
     const line = reader.take();
-    if (line === undefined) throw reader.wrong('the scenario has no end; write "90s end" or "90s mend"');
-    const [when = '', ...words] = wordsOf(line);
+    if (line === undefined)
+      throw reader.wrong('the scenario has no end; add a line such as "90s end" or "90s mend"');
+    const [when = '', ...tokens] = wordsOf(line);
     const at = parseDuration(when, 'plain');
     if (at === undefined)
-      throw reader.wrong(`a line begins with its time, such as 500ms or 30s, not "${when}"`);
-    if (at < last) throw reader.wrong(`${when} is before ${formatDuration(last)} of the line above`);
+      throw reader.wrong(`a line must start with a time such as 500ms or 30s, not "${when}"`);
+    if (at < last) throw reader.wrong(`${when} is earlier than the previous line (${formatDuration(last)})`);
     last = at;
-    const [first = '', ...rest] = words;
+    const [first = '', ...rest] = tokens;
     if ((first === 'end' || first === 'mend') && rest.length === 0)
       return { steps, ending: first, length: at };
     try {
       if (first === 'check') steps.push({ at, check: readCheck(rest, names), line: reader.line });
       else if (first === 'boot') steps.push(...boots(at, rest, names));
-      else steps.push({ at, what: readAction(words, names) });
+      else steps.push({ at, what: readAction(tokens, names) });
     } catch (error) {
       throw error instanceof WrongWords ? reader.wrong(error.message) : error;
     }
@@ -206,8 +207,8 @@ function readSteps(
 }
 
 /** `boot node1 node2` and `boot all`: a `power-on` for each node. */
-function boots(at: Millis, words: readonly string[], names: Names): readonly Step[] {
-  const all = words.length === 1 && words[0] === 'all' ? names.nodes.map(({ name }) => name) : words;
-  if (all.length === 0) throw new WrongWords('whom? It is written: boot NODE .., or boot all');
+function boots(at: Millis, tokens: readonly string[], names: Names): readonly Step[] {
+  const all = tokens.length === 1 && tokens[0] === 'all' ? names.nodes.map(({ name }) => name) : tokens;
+  if (all.length === 0) throw new WrongWords('missing node; usage: boot NODE .., or boot all');
   return all.map((name) => ({ at, what: readAction(['power-on', name], names) }));
 }

@@ -1,6 +1,6 @@
 /**
- * Nodes with watchdogs in random scenarios, most of them without any other fence method. They come in one scenario of
- * eight, with dice of their own; the others stay the same.
+ * Adds watchdogs, mostly as the only fence method, to one in eight random scenarios. A separate random generator leaves
+ * the other scenarios unchanged.
  */
 import { createDice, type Dice } from '#src/sim/random.ts';
 import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
@@ -12,13 +12,13 @@ const WHICH = 4;
 const FENCE = /<fence>(.*?)<\/fence>/g;
 const SELF = '<method name="self"/>';
 
-/** Puts a watchdog into each node. Where the others keep a majority without a node, it is mostly the only fence. */
+/** Gives each node a watchdog. If a majority survives the loss of a node, it is usually the only fence method. */
 export function withWatchdogs(seed: number, cluster: RandomCluster): RandomCluster {
   if (seed % ONE_OF !== WHICH) return cluster;
   const dice = createDice(seed ^ SALT);
   const timeout = dice.pick(['4s', '6s', '10s']);
   const isMajority = cluster.nodes.length > 2 || cluster.witness;
-  // Two nodes that race read each other's.
+  // In a fence race, each node reads its peer's BMC watchdog.
   const device = !isMajority && dice.chance(0.75) ? ` device="${BMC_WATCHDOG}"` : '';
   const watchdog = `  <watchdog${device} timeout="${timeout}"/>\n`;
   const xml = cluster.xml.replace('  <clusternodes>', `${watchdog}  <clusternodes>`);

@@ -51,8 +51,8 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
       await world.run(Math.max(0, began + at - world.now));
       asked.push({ at, name: 'event', text });
       happen(cluster, what, ({ message, code }) => {
-        const words = message === '' ? code : message;
-        asked.push({ at: Math.round(world.now - began), name: 'answer', text: `${text}: ${words}` });
+        const reply = message === '' ? code : message;
+        asked.push({ at: Math.round(world.now - began), name: 'answer', text: `${text}: ${reply}` });
       });
     }
     await untilSettled(cluster, world.now);
