@@ -1,10 +1,11 @@
 /**
- * `npm run bundle [FOLDER]`: everything that runs on a host, in plain JavaScript, for FOLDER (default dist) and a
- * Node.js 24 beside it. Needs neither node_modules nor the sources then, and starts in half the time.
+ * `npm run bundle [DIRECTORY]`: compiles everything that runs on a host to plain JavaScript in DIRECTORY (default:
+ * dist). The bundle needs only Node.js 24, without node_modules or the sources, and starts in half the time.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
+import { commitOf } from '#src/apps/cli/version.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 const folder = resolve(process.argv[2] ?? `${ROOT}/dist`);
@@ -53,6 +54,7 @@ const { metafile } = await build({
   platform: 'node',
   target: 'node24',
   plugins: [httpOnDemand],
+  define: { PICKET_COMMIT: JSON.stringify(await commitOf(ROOT)) },
   banner: { js: REQUIRE },
   // Smaller, but with all names: a stack trace of a bug report stays readable.
   minifyWhitespace: true,

@@ -1,9 +1,9 @@
-/** Completion of `picket` for bash, which loads it through the package bash-completion. */
+/** Bash completion for `picket`, loaded by the bash-completion package. */
 import type { CommandFacts } from './commands.ts';
 import { commandsBelow, type Kind, kindOf, namesOf, quoted } from './kinds.ts';
 
-/** Finds the command among the words typed, then asks the table below for what may come next. */
-const FUNCTIONS = `# Names from the running daemon; without one there are none.
+/** Finds the subcommand on the command line, then looks up the possible completions in the generated table. */
+const FUNCTIONS = `# Names come from the running daemon. If it is down, no names are offered.
 _picket_words() {
   case $1 in
     names:*) local kind; for kind in \${1#names:}; do timeout 2 picket names "$kind" 2>/dev/null; done ;;
@@ -54,7 +54,7 @@ complete -F _picket picket
 
 export function bashCompletion(commands: readonly CommandFacts[]): string {
   const cases = commands.flatMap((command) => {
-    const { name, options, arguments: its } = command;
+    const { name, options, arguments: operands } = command;
     const values = options.flatMap(({ words, value, takesNext }) =>
       value === undefined || !takesNext
         ? []
@@ -65,13 +65,13 @@ export function bashCompletion(commands: readonly CommandFacts[]): string {
       `options=${quoted(options.flatMap(({ words }) => words).join(' '))}`,
       `values=${quoted(values.join(' '))}`,
       `commands=${quoted(below.map((one) => one.split(' ').at(-1)).join(' '))}`,
-      `arguments=(${its.map((one) => quoted(kindText(kindOf(command, one.name, one.choices)))).join(' ')})`,
-      `variadic=${its.at(-1)?.isVariadic === true ? 1 : 0}`,
+      `arguments=(${operands.map((one) => quoted(kindText(kindOf(command, one.name, one.choices)))).join(' ')})`,
+      `variadic=${operands.at(-1)?.isVariadic === true ? 1 : 0}`,
     ];
     return [`    ${namesOf(command).map(quoted).join(' | ')})`, `      ${fields.join(' ')}`, '      ;;'];
   });
   const table = ['_picket_table() {', '  case $1 in', ...cases, '  esac', '}', ''];
-  return ['# Completion of picket for bash, made from its commands.', '', ...table, FUNCTIONS].join('\n');
+  return ['# Bash completion for picket, generated from its command declarations.', '', ...table, FUNCTIONS].join('\n');
 }
 
 function kindText(kind: Kind): string {

@@ -1,19 +1,23 @@
-/** The subcommands of `picket` as data, out of the program itself: for man pages, completion and docs/commands.md. */
+/** Extracts the subcommands of `picket` from the program, for man pages, completion and docs/commands.md. */
 import type { Argument, Command, Option } from 'commander';
 import { createProgram } from '#src/apps/cli/program.ts';
 
 export interface CommandFacts {
-  /** As typed behind `picket`: `config push`. Empty for the program itself. */
+  /** The full name after `picket`, such as `config push`. Empty for the program itself. */
   readonly name: string;
   readonly aliases: readonly string[];
   readonly summary: string;
+  /** Further explanation, such as the difference from similar commands. May be empty. */
+  readonly details: string;
+  /** The heading under which `picket --help` lists the command or its parent, without the colon. */
+  readonly task: string;
   /** `picket config push [options] <file>` */
   readonly usage: string;
   readonly arguments: readonly ArgumentFacts[];
   readonly options: readonly OptionFacts[];
-  /** Lines of examples, as typed; long ones go on in the next line. */
+  /** The lines of the examples. A long example may continue on the next line. */
   readonly examples: readonly string[];
-  /** Has subcommands, and does nothing by itself. */
+  /** Whether the command only contains subcommands. */
   readonly isGroup: boolean;
 }
 
@@ -27,33 +31,38 @@ export interface OptionFacts {
   /** `-m, --message <why>` */
   readonly flags: string;
   readonly words: readonly string[];
-  /** What its value is called; undefined for one without. */
+  /** The name of the option's value, if it takes one. */
   readonly value: string | undefined;
-  /** The next word is its value in any case. */
+  /** Whether the next argument is always the option's value. */
   readonly takesNext: boolean;
   readonly summary: string;
 }
 
-/** The program, then all commands that help shows, each group before its commands. */
+/** The program, followed by all visible commands in the order of the help. A parent precedes its subcommands. */
 export function commandFacts(): readonly CommandFacts[] {
   const { program } = createProgram();
-  return factsOf(program, '');
+  return factsOf(program, '', '');
 }
 
-function factsOf(command: Command, name: string): readonly CommandFacts[] {
+function factsOf(command: Command, name: string, task: string): readonly CommandFacts[] {
   const help = command.createHelp();
   const inner = help.visibleCommands(command).filter((one) => one.name() !== 'help');
   const own: CommandFacts = {
     name,
     aliases: command.aliases(),
     summary: command.summary() || command.description(),
+    details: command.description().split('\n\n').slice(1).join(' '),
+    task,
     usage: help.commandUsage(command).replace(/\|\S+/, ''),
     arguments: command.registeredArguments.map(argumentFacts),
     options: help.visibleOptions(command).map(optionFacts),
     examples: examplesOf(command),
     isGroup: inner.length > 0,
   };
-  return [own, ...inner.flatMap((one) => factsOf(one, `${name} ${one.name()}`.trim()))];
+  const children = inner.flatMap((one) =>
+  factsOf(one, `${name} ${one.name()}`.trim(), task || one.helpGroup().replace(/:$/, '')),
+  );
+  return [own, ...children];
 }
 
 function argumentFacts(argument: Argument): ArgumentFacts {
@@ -70,7 +79,7 @@ function optionFacts({ flags, short, long, description, required }: Option): Opt
   };
 }
 
-/** They stand behind the help itself, which alone commander would hand out. */
+/** Examples are appended to the help text, so commander exposes them only in its output. */
 function examplesOf(command: Command): readonly string[] {
   let text = '';
   const writeOut = (piece: string): void => {

@@ -1,4 +1,4 @@
-/** Man pages and completion, each by its path on a host. */
+/** Man pages and completion scripts, keyed by their installed path. */
 import { spawnSync } from 'node:child_process';
 import { gzipSync } from 'node:zlib';
 import { bashCompletion } from './bash.ts';
@@ -7,17 +7,17 @@ import { fishCompletion } from './fish.ts';
 import { configurationPage, type ManPage, picketPages, programPage } from './man.ts';
 import { zshCompletion } from './zsh.ts';
 
-/** Programs that tell their options themselves. */
+/** Programs whose man pages are generated from their --help output. */
 const PROGRAMS: Readonly<Record<string, string>> = {
-  picketd: 'the daemon of a Picket cluster',
-  'picket-web': 'the web page of a node in a Picket cluster',
-  'picket-witness': 'a vote for a Picket cluster, on a third host',
+  picketd: 'Picket cluster daemon',
+  'picket-web': 'web interface for a Picket cluster node',
+  'picket-witness': 'quorum witness for a Picket cluster',
   clusvcadm: "manage services, with rgmanager's options",
   clustat: "show the state of the cluster, with rgmanager's options",
   fence_node: 'fence a node through picketd',
 };
 
-/** `bin`: folder of the programs. */
+/** `bin` is the directory that contains the programs. */
 export function manualFiles(bin: string, version: string): ReadonlyMap<string, string | Buffer> {
   const commands = commandFacts();
   const pages = [...manPages(bin, version), ...picketPages(commands, version)];
@@ -28,7 +28,7 @@ export function manualFiles(bin: string, version: string): ReadonlyMap<string, s
     ),
     ['usr/share/bash-completion/completions/picket', bashCompletion(commands)],
     ['usr/share/fish/vendor_completions.d/picket.fish', fishCompletion(commands)],
-    // Where zsh of Fedora looks, and that of Debian.
+    // Fedora and Debian use different directories for zsh completion.
     ['usr/share/zsh/site-functions/_picket', zshCompletion(commands)],
     ['usr/share/zsh/vendor-completions/_picket', zshCompletion(commands)],
   ]);
@@ -36,9 +36,9 @@ export function manualFiles(bin: string, version: string): ReadonlyMap<string, s
 
 function manPages(bin: string, version: string): readonly ManPage[] {
   const own = Object.entries(PROGRAMS).map(([name, summary]) => {
-    // clusvcadm has always ended with 1 here.
+    // The exit code is ignored because `clusvcadm --help` has always exited with 1.
     const { stdout } = spawnSync(`${bin}/${name}`, ['--help'], { encoding: 'utf8' });
-    if (!/usage/i.test(stdout)) throw new Error(`${bin}/${name} --help tells no usage`);
+    if (!/usage/i.test(stdout)) throw new Error(`${bin}/${name} --help printed no usage`);
     return programPage({ name, section: 8, summary }, stdout, version);
   });
   return [...own, configurationPage(version)];

@@ -1,9 +1,9 @@
-/** Completion of `picket` for fish. */
+/** Fish completion for `picket`. */
 import type { CommandFacts } from './commands.ts';
 import { commandsBelow, type Kind, kindOf, namesOf } from './kinds.ts';
 
-/** `__picket_at N COMMAND...`: whether N operands stand behind one of these commands; any number for `any`. */
-const FUNCTIONS = `# Names from the running daemon; without one there are none.
+/** `__picket_at N COMMAND...` tests whether one of the commands is followed by N operands. N may be `any`. */
+const FUNCTIONS = `# Names come from the running daemon. If it is down, no names are offered.
 function __picket_names
     for kind in $argv
         timeout 2 picket names $kind 2>/dev/null
@@ -50,8 +50,8 @@ export function fishCompletion(commands: readonly CommandFacts[]): string {
       const names = words.map((word) =>
         word.startsWith('--') ? `-l ${word.slice(2)}` : `-s ${word.slice(1)}`,
       );
-      const its = value === undefined ? '' : ` -r ${action(kindOf(command, value))}`.trimEnd();
-      return `${at('any')} ${names.join(' ')}${its} -d ${quoted(summary)}`;
+      const valueSpec = value === undefined ? '' : ` -r ${action(kindOf(command, value))}`.trimEnd();
+      return `${at('any')} ${names.join(' ')}${valueSpec} -d ${quoted(summary)}`;
     });
     return [...below, ...operands.filter((line) => / -[aF]/.test(line)), ...options];
   });
@@ -59,7 +59,7 @@ export function fishCompletion(commands: readonly CommandFacts[]): string {
     options.flatMap(({ words, takesNext }) => (takesNext ? words : [])),
   );
   return [
-    '# Completion of picket for fish, made from its commands.',
+    '# Fish completion for picket, generated from its command declarations.',
     '',
     '# Options whose value is the next word.',
     `set -g __picket_values ${[...new Set(values)].join(' ')}`,
@@ -83,7 +83,7 @@ function action(kind: Kind): string {
   }
 }
 
-/** Between single quotes fish knows \\' and \\\\ alone. */
+/** Inside single quotes, fish recognizes only the escapes \\' and \\\\. */
 function quoted(text: string): string {
   return `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`;
 }

@@ -1,4 +1,4 @@
-/** What a word of the command line may be, for completion: told by what the argument or value is called. */
+/** Determines how to complete an argument or an option value, based on its name. */
 import type { CommandFacts } from './commands.ts';
 
 export type Kind =
@@ -7,7 +7,7 @@ export type Kind =
   | { readonly kind: 'words'; readonly words: readonly string[] }
   | { readonly kind: 'text' };
 
-const FILES = new Set(['file', 'folder', 'path', 'old', 'new']);
+const FILES = new Set(['file', 'directory', 'path', 'old', 'new']);
 
 export function kindOf(command: CommandFacts, name: string, choices: readonly string[] = []): Kind {
   if (choices.length > 0) return { kind: 'words', words: choices };
@@ -17,7 +17,7 @@ export function kindOf(command: CommandFacts, name: string, choices: readonly st
   return FILES.has(name) ? { kind: 'files' } : { kind: 'text' };
 }
 
-/** Picks the commands that can be typed next behind a group; those of the program for an empty name. */
+/** The direct subcommands of a group, or the top-level commands if `group` is empty. */
 export function commandsBelow(commands: readonly CommandFacts[], group: string): readonly CommandFacts[] {
   const depth = group === '' ? 1 : group.split(' ').length + 1;
   return commands.filter(
@@ -26,13 +26,13 @@ export function commandsBelow(commands: readonly CommandFacts[], group: string):
   );
 }
 
-/** A command under its name and its aliases. */
+/** The full name of a command, followed by its aliases. */
 export function namesOf({ name, aliases }: CommandFacts): readonly string[] {
   const parent = name.slice(0, name.lastIndexOf(' ') + 1);
   return [name, ...aliases.map((alias) => `${parent}${alias}`)];
 }
 
-/** For a shell, in single quotes. */
+/** Quotes text for a POSIX shell. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,33 +1,36 @@
-/** docs/commands.md: every command and option of `picket`. A test keeps the page equal to the program. */
+/** Generates docs/commands.md, the reference of all commands and options. A test keeps the page up to date. */
 import type { CommandFacts, OptionFacts } from './commands.ts';
 
 export function referencePage(commands: readonly CommandFacts[]): string {
   const [program, ...rest] = commands;
   return [
-    '# Commands of picket',
+    '# Command reference',
     '',
-    '<!-- Made from src/apps/cli: vitest run test/cli/manual.test.ts -u -->',
+    '<!-- Generated from src/apps/cli: vitest run test/cli/manual.test.ts -u -->',
     '',
-    'What `picket COMMAND --help` prints, on one page. What the commands do in the cluster is told in [cli.md](cli.md) and the pages that',
-    'it names.',
+    'This page collects the output of `picket COMMAND --help`, grouped by task. For background, see [cli.md](cli.md).',
     '',
     ...optionTable(program?.options ?? []),
-    ...rest.flatMap(section),
+    ...rest.flatMap((command, index) => [
+    ...(command.task === rest[index - 1]?.task ? [] : [`## ${command.task}`, '']),
+    ...section(command),
+    ]),
   ].join('\n');
 }
 
 function section(command: CommandFacts): readonly string[] {
-  const { name, aliases, usage, summary, options, examples, isGroup } = command;
+  const { name, aliases, usage, summary, details, options, examples, isGroup } = command;
   if (isGroup) return [];
-  const also = aliases.length === 0 ? '' : ` Also \`picket ${aliases.join(', ')}\`.`;
+  const also = aliases.map((alias) => ` Alias: \`picket ${alias}\`.`).join('');
   const shown = examples.length === 0 ? [] : [...examples.map((line) => `    ${line}`), ''];
   return [
-    `## ${name}`,
+    `### ${name}`,
     '',
     `\`${usage}\``,
     '',
     `${sentence(summary)}${also}`,
     '',
+    ...(details === '' ? [] : [details, '']),
     ...optionTable(options.filter(({ words }) => !words.includes('--help'))),
     ...shown,
   ];
@@ -36,14 +39,14 @@ function section(command: CommandFacts): readonly string[] {
 function optionTable(options: readonly OptionFacts[]): readonly string[] {
   if (options.length === 0) return [];
   const rows = options.map(({ flags, summary }) => `| \`${flags}\` | ${cell(summary)} |`);
-  return ['| option | |', '| --- | --- |', ...rows, ''];
+  return ['| Option | Description |', '| --- | --- |', ...rows, ''];
 }
 
 export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;
 }
 
-/** `<vm>` would be an element, and a bar the end of the cell. */
+/** Escapes text for a table cell, where `<vm>` would be read as HTML and a bar would end the cell. */
 function cell(text: string): string {
   return text.replaceAll('<', '&lt;').replaceAll('|', '\\|');
 }

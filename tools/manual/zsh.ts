@@ -1,13 +1,13 @@
-/** Completion of `picket` for zsh. */
+/** Zsh completion for `picket`. */
 import type { CommandFacts, OptionFacts } from './commands.ts';
 import { commandsBelow, type Kind, kindOf, namesOf, quoted } from './kinds.ts';
 
 export function zshCompletion(commands: readonly CommandFacts[]): string {
   return [
     '#compdef picket',
-    '# Made from the commands of picket.',
+    '# Generated from the command declarations of picket.',
     '',
-    '# Names from the running daemon; without one there are none.',
+    '# Names come from the running daemon. If it is down, no names are offered.',
     '_picket_names() {',
     '  local -a found',
     '  local kind',
@@ -64,17 +64,17 @@ function functionOf(command: CommandFacts, commands: readonly CommandFacts[]): r
 const functionName = (command: string): string =>
   `_picket${command === '' ? '' : `_${command.replaceAll(/\W/g, '_')}`}`;
 
-/** `(-m --message)'{-m,--message}'[...]` in its long form, one for each word. */
+/** The `_arguments` specification for the long form of an option. */
 function optionSpec(command: CommandFacts, { words, value, summary }: OptionFacts): string {
   const text = summary.replaceAll(/[[\]\\:]/g, '\\$&');
-  const its = value === undefined ? '' : `:${value.replace('...', '')}:${action(kindOf(command, value))}`;
-  return `${words.at(-1)}[${text}]${its}`;
+  const valueSpec = value === undefined ? '' : `:${value.replace('...', '')}:${action(kindOf(command, value))}`;
+  return `${words.at(-1)}[${text}]${valueSpec}`;
 }
 
 function action(kind: Kind): string {
   switch (kind.kind) {
     case 'names':
-      // Behind a blank it gets no more words than these.
+      // The leading space prevents zsh from passing additional arguments to the function.
       return ` _picket_names ${kind.of.join(' ')}`;
     case 'words':
       return `(${kind.words.join(' ')})`;

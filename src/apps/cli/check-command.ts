@@ -1,4 +1,4 @@
-/** `picket check`: all problems of a cluster.xml at once, with what the host lacks; for its own file also the key's. */
+/** `picket check`: reports all problems in a cluster.xml, missing host prerequisites, and problems with the key. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
@@ -18,25 +18,25 @@ import { findConfig } from './given-file.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';
 
-/** Files to look for, in this order, when none is named. */
+/** The default files, in search order. */
 const USUAL_FILES = ['/etc/picket/cluster.xml', '/etc/cluster/cluster.conf'];
-/** Folders in which the daemon looks for programs. */
-const AGENT_FOLDERS = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+/** The directories that the daemon searches for programs. */
+const AGENT_DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
 export interface CheckedFile {
   readonly path: string;
   readonly text: string;
-  /** The configuration as far as it could be read, and the same when it has no error. */
+  /** `read` is the parsed configuration. `config` is the same value, but only if there are no errors. */
   readonly read: ClusterConfig | undefined;
   readonly config: ClusterConfig | undefined;
   readonly problems: readonly ConfigProblem[];
-  /** Why the key file can't be used; looked at only where no file was named. */
+  /** Why the key file is unusable. Checked only if no file was specified. */
   readonly key: KeyProblem | undefined;
-  /** The node of the file that this host is. */
+  /** This host's node name in the file. */
   readonly node: string | undefined;
 }
 
-/** Checks the file, by default this host's own, and what this host lacks for it. Throws CliError when there is none. */
+/** Checks a file (by default this host's) and its prerequisites on this host. Throws CliError if it is missing. */
 export async function checkFile(files: Files, file?: string): Promise<CheckedFile> {
   const { path, text, mode } = await find(files, file === undefined ? USUAL_FILES : [file]);
   const { config: read, problems: found, fencePlaces, root } = loadShown(text, path, agents, undefined, true);
@@ -52,7 +52,7 @@ export async function checkFile(files: Files, file?: string): Promise<CheckedFil
   return { path, text, read, config, problems, key, node: here.node };
 }
 
-/** Exit code 0 when there is no error (warnings are fine), else 1. With a client the other nodes are asked, too. */
+/** Returns exit code 1 if there are errors, and 0 otherwise. With a client, the other nodes are checked too. */
 export async function checkCommand(
   file: string | undefined,
   { json }: { readonly json?: boolean },
@@ -71,7 +71,7 @@ export async function checkCommand(
   }
   for (const line of formatProblems(problems)) printError(oneLine(line));
   const noPing = file === undefined && config !== undefined && !(await canPing(files, config));
-  if (noPing) printError('warning: the program ping is not installed here: ping targets have no say');
+  if (noPing) printError('warning: ping is not installed on this host, so ping targets are ignored');
   if (key !== undefined) printError(`error: ${key.problem}`);
   const keyCount = key === undefined ? '' : ', and the key is not usable';
   const size =
@@ -79,7 +79,7 @@ export async function checkCommand(
   (ok ? print : printError)(`${path}: ${countProblems(problems)}${keyCount}${size}`);
   if (config !== undefined) for (const line of quorumText(config)) print(line);
   if (client !== undefined && read === undefined)
-    printError('the other nodes are not asked before the file has no errors');
+    printError('the other nodes were not checked because the file has errors');
   const nodes = await askOthers();
   for (const node of nodes) printNode(node);
   return ok && !nodes.some(hasErrors) ? 0 : 1;
@@ -89,16 +89,15 @@ function hasErrors({ problems }: ConfigNodeCheck): boolean {
   return problems?.some(({ severity }) => severity === 'error') === true;
 }
 
-/** Prints the findings of a node under its name. */
 function printNode({ node, problems, reason }: ConfigNodeCheck): void {
-  if (problems === null) printError(oneLine(`${node}: not looked at: ${reason ?? ''}`));
+  if (problems === null) printError(oneLine(`${node}: not checked: ${reason ?? ''}`));
   else if (problems.length === 0) print(`${node}: no problems`);
   else
     for (const line of [`${node}:`, ...formatProblems(problems).map((each) => `  ${each}`)])
       printError(oneLine(line));
 }
 
-/** Warns at the first secret of a file that everybody can read. */
+/** Warns about the first secret in a world-readable file. */
 function exposed(path: string, mode: number, text: string): readonly ConfigProblem[] {
   const message = exposure(path, mode);
   const [first] = message === undefined ? [] : secretParts(text, secretAttributes(agents));
@@ -108,10 +107,11 @@ function exposed(path: string, mode: number, text: string): readonly ConfigProbl
   return problems.list;
 }
 
-/** Whether the program ping is installed; true where ping targets don't matter. */
+/** Whether ping is installed. Also true if ping targets are not used. */
 async function canPing(files: Files, { heartbeat, quorum }: ClusterConfig): Promise<boolean> {
   if (heartbeat.ping.length === 0 || !quorum.twoNode) return true;
-  for (const folder of AGENT_FOLDERS) if ((await files.stat(`${folder}/ping`)) !== undefined) return true;
+  for (const directory of AGENT_DIRECTORIES)
+    if ((await files.stat(`${directory}/ping`)) !== undefined) return true;
   return false;
 }
 
@@ -124,9 +124,9 @@ async function find(
     if (found !== undefined) return { path, ...found };
   }
   const [first = '', ...others] = paths;
-  if (others.length === 0) throw new CliError(`there is no file ${first}`);
-  const summary = `there is neither ${paths.join(' nor ')}`;
-  throw new CliError(`${summary}; name the file: picket check FILE`, 1, summary);
+  if (others.length === 0) throw new CliError(`${first} does not exist`);
+  const summary = `neither ${paths.join(' nor ')} exists`;
+  throw new CliError(`${summary}. Specify a file: picket check FILE`, 1, summary);
 }
 
 async function keyProblem(files: Files, path: string): Promise<KeyProblem | undefined> {
@@ -134,26 +134,25 @@ async function keyProblem(files: Files, path: string): Promise<KeyProblem | unde
   return result.ok ? undefined : result;
 }
 
-/**
- * Explains votes, witness and ping targets of a cluster.xml in a sentence each, for `picket check`. Pure. The sentences;
- * none for at most two nodes without a witness and ping targets.
- */
+/** Summarizes the quorum settings. Empty for one or two nodes without a witness or ping targets. */
 function quorumText({ quorum, nodes, heartbeat }: ClusterConfig): readonly string[] {
   const { witness, expectedVotes, noQuorumGrace, noQuorumPolicy, twoNode } = quorum;
   const lines: string[] = [];
   if (witness !== undefined) {
     const needed = Math.floor(expectedVotes / 2) + 1;
-    const words = `${needed} of ${expectedVotes} votes are needed; the witness ${witness.host} port ${witness.port} gives ${witness.votes}`;
-    const alone = nodes.length === 2 ? ', so one of two nodes goes on if it has the vote of the witness' : '';
-    lines.push(`quorum: ${words}${alone}`);
+    const votes = `${needed} of ${expectedVotes} votes are required; the witness at ${witness.host} port ${witness.port} provides ${witness.votes}`;
+    const alone = nodes.length === 2 ? ", so a single node keeps quorum if it has the witness's vote" : '';
+    lines.push(`quorum: ${votes}${alone}`);
   }
   if (witness !== undefined || nodes.length > 2) {
-    const what = noQuorumPolicy === 'stop' ? 'are stopped' : 'stay as they are';
+    const what = noQuorumPolicy === 'stop' ? 'are stopped' : 'are left unchanged';
     lines.push(`without quorum: services ${what} after ${formatDuration(noQuorumGrace)} (no_quorum_policy)`);
   }
   if (twoNode && heartbeat.ping.length > 0) {
     const targets = heartbeat.ping.join(', ');
-    lines.push(`ping: a node that reaches neither ${targets} nor its peer's fence device does not shoot`);
+    lines.push(
+      `ping: a node that can reach neither ${targets} nor its peer's fence device does not fence its peer`,
+    );
   }
   return lines;
 }

@@ -1,4 +1,4 @@
-/** Checks this host for `picket check`: which node of the file it is, and what it lacks for the file. */
+/** Host checks for `picket check`: which node this host is, and which prerequisites it is missing. */
 import { agents } from '#src/agents/registry.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
@@ -15,15 +15,15 @@ import { readHostname } from './hostname.ts';
 import { RUN_FOLDER } from './test-run.ts';
 
 export interface HostFindings {
-  /** The node that this host is; undefined when it is none. */
+  /** This host's node name, or undefined if the host is not in the file. */
   readonly node: string | undefined;
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Deadline of the checks: fence agents are programs of some 100 ms each, on a busy host some seconds. */
-const WITHIN: Millis = 30_000;
+/** Each fence agent takes a few hundred milliseconds to run, or several seconds on a busy host. */
+const TIMEOUT_MS: Millis = 30_000;
 
-/** `isOwn`: a daemon of this host would read this very file. */
+/** `isOwn` is true if the daemon on this host would read this file. */
 export async function problemsHere(read: ReadText, files: Files, isOwn: boolean): Promise<HostFindings> {
   const ports = { clock: createClock(), commands: createCommands(), files };
   const { nodes } = read.config;
@@ -34,7 +34,7 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   const addressed = nodes.find(({ addresses }) =>
     addresses.some(({ ip }) => kernel.carrier(ip) !== undefined),
   );
-  // A daemon that runs here may have been told another name.
+  // A running daemon may have been started with a different node name.
   const self = named ?? (journal === undefined ? undefined : addressed);
   const questions = questionsOf(read, agents, (self ?? addressed)?.name);
   const unnoted = new Set(typeof journal === 'string' ? [] : (journal?.unnoted ?? journal?.begun));
@@ -42,19 +42,19 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
     {
       ...questions,
       wanted: self === undefined ? [] : questions.wanted,
-      // Without the daemon's journal a service's address can't be judged: it may be here because the service runs here.
+      // Without the daemon's journal, a service address on this host may simply mean that the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },
     { ports, agents, runFolder: RUN_FOLDER, unnoted: (service) => unnoted.has(service) },
-    WITHIN,
+    TIMEOUT_MS,
   );
   const unnamed = isOwn && self === undefined ? notNamed(read, hostname, addressed) : [];
   return { node: self?.name, problems: [...questions.problems, ...found, ...unnamed] };
 }
 
 /**
- * Reports that the daemon would not start on this host. That is a warning where the host has one of the addresses: the
- * daemon would start if it is told that node's name.
+ * Reports that the daemon would not start on this host. This is only a warning if the host has a node's address,
+ * because the daemon can then be started with that node's name.
  */
 function notNamed(
   { text, file, config }: ReadText,
@@ -65,14 +65,14 @@ function notNamed(
   const place = cluster?.children.find(({ name }) => name === 'clusternodes') ?? cluster;
   const problems = createProblems(file);
   if (place === undefined) return [];
-  const message = `this host is called ${hostname}, but the file has only ${namesOf(config)}: picketd does not start here`;
+  const message = `picketd cannot start on this host: its name is ${hostname}, but the file lists only ${namesOf(config)}`;
   if (addressed === undefined)
-    problems.error(place, message, `write name="${hostname}" where this host is meant, and its addresses`);
+    problems.error(place, message, `set name="${hostname}" and this host's addresses on its node`);
   else
     problems.warning(
       place,
       message,
-      `call ${addressed.name} so, or start picketd with --node ${addressed.name}`,
+      `rename ${addressed.name} to match the host, or start picketd with --node ${addressed.name}`,
     );
   return problems.list;
 }

@@ -1,4 +1,4 @@
-/** clustat's text, to the letter: widths, brackets, padding. Pure: view in, lines out. */
+/** Reproduces clustat's text output exactly, including widths, brackets and padding. */
 
 import { oneLine } from '#src/config/harmless.ts';
 import { ctime } from '#src/views/times.ts';
@@ -11,7 +11,7 @@ import {
 } from './clustat-view.ts';
 
 export interface TextOptions {
-  /** Columns of the terminal; 80 when there is none. */
+  /** Terminal width, or 80 without a terminal. */
   readonly width: number;
   readonly member: string | undefined;
   readonly service: string | undefined;
@@ -95,7 +95,7 @@ function longLines(service: ClustatService): readonly string[] {
   ];
 }
 
-/** Exactly `width` columns: padded or cut. */
+/** Pads or truncates the text to exactly `width` columns. */
 function cut(text: string, width: number): string {
   return oneLine(text).slice(0, width).padEnd(width);
 }

@@ -1,11 +1,11 @@
-/** The cluster in clustat's terms (cman's and rgmanager's), taken from Picket's status. Pure. */
+/** Converts Picket's status to the terms that clustat, cman and rgmanager use. */
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 
 export interface ClustatView {
   readonly cluster: string;
   readonly generation: number;
   readonly quorate: boolean;
-  /** Whether this node has a view: without one there is no service table. */
+  /** Whether this node has a view. Without one, the service table is omitted. */
   readonly manages: boolean;
   /** Sorted by id. */
   readonly members: readonly ClustatMember[];
@@ -18,19 +18,19 @@ export interface ClustatMember {
   readonly id: number;
   readonly online: boolean;
   readonly local: boolean;
-  /** Whether an operator has set standby. rgmanager had no such thing. */
+  /** Whether the node is in standby, which rgmanager does not support. */
   readonly standby: boolean;
 }
 
 export interface ClustatService {
   readonly name: string;
-  /** rgmanager's number and word of the state. */
+  /** rgmanager's number and name for the state. */
   readonly state: number;
   readonly stateText: string;
   readonly frozen: boolean;
   /** Whether a part of the service is down while it runs. */
   readonly partial: boolean;
-  /** `none` when there is none. */
+  /** `none` if the service has no owner. */
   readonly owner: string;
   readonly lastOwner: string;
   readonly restarts: number;
@@ -75,7 +75,7 @@ function service(status: ServiceStatus): ClustatService {
   };
 }
 
-/** rgmanager's number and word for each state. `error` (two nodes claim the service) needs a person like `failed`. */
+/** rgmanager's number and name for each state. Like `failed`, `error` (two owners) requires an operator. */
 const STATES: Readonly<Record<string, readonly [number, string]>> = {
   stopped: [110, 'stopped'],
   starting: [111, 'starting'],
@@ -91,7 +91,7 @@ const STATES: Readonly<Record<string, readonly [number, string]>> = {
 };
 const UNKNOWN = [115, 'uninitialized'] as const;
 
-/** rgmanager's words for the flags that are set, in its order, and their sum. */
+/** The names of the flags that are set, in rgmanager's order, and the sum of their values. */
 export function flagsOf({ frozen, partial }: ClustatService): {
   readonly sum: number;
   readonly words: readonly string[];

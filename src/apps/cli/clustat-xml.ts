@@ -1,4 +1,4 @@
-/** clustat -x. Agents and monitoring parse it, so it is an interface: same elements, attributes and order. Pure. */
+/** `clustat -x`. Agents and monitoring tools parse this output, so its structure and order must not change. */
 import { oneLine } from '#src/config/harmless.ts';
 import { ctime } from '#src/views/times.ts';
 import { type ClustatMember, type ClustatService, type ClustatView, flagsOf } from './clustat-view.ts';
@@ -22,7 +22,7 @@ export function clustatXml(view: ClustatView, { member, service }: XmlOptions): 
 
 function clusterLines(view: ClustatView): readonly string[] {
   const id = clusterId(view.cluster);
-  // An inquorate cluster has a line end here in rgmanager's output.
+  // rgmanager prints a line break here if the cluster is inquorate.
   const quorate = view.quorate ? 'quorate="1" ' : 'quorate="0"\n ';
   return [
     `  <cluster name="${escapeXml(view.cluster)}" id="${id}" generation="${view.generation}"/>`,
@@ -71,7 +71,7 @@ function bit(value: boolean): '0' | '1' {
   return value ? '1' : '0';
 }
 
-/** A number for the cluster's name that is the same on every node: 16 bits, never 0. */
+/** A nonzero 16-bit hash of the cluster name, which is the same on every node. */
 function clusterId(name: string): number {
   let id = 0;
   for (const byte of new TextEncoder().encode(name)) id = (id * 31 + byte) & 0xffff;

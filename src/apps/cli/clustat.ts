@@ -18,11 +18,11 @@ import { print, printError } from './terminal.ts';
 interface Options {
   member: string | undefined;
   service: string | undefined;
-  /** Seconds; 0 shows once. */
+  /** The refresh interval in seconds, or 0 to print once. */
   interval: number;
   xml: boolean;
   long: boolean;
-  /** -I and -Q answer one question and nothing else. */
+  /** -I and -Q report a single value. */
   only: 'id' | 'quorum' | undefined;
 }
 
@@ -37,7 +37,7 @@ const USAGE = `usage: clustat <options>
     -f                 Enable fast clustat reports (accepted; Picket's always are)
     -l                 Use long format for services`;
 
-/** System errors as perror() words them. */
+/** The messages that perror() prints for system errors. */
 const PERROR: Readonly<Record<string, string>> = {
   ENOENT: 'No such file or directory',
   ECONNREFUSED: 'Connection refused',
@@ -147,14 +147,14 @@ function memberOf({ members }: ClustatView, wanted: string | undefined): string 
   return wanted === undefined ? undefined : (findNode(members, wanted)?.name ?? wanted);
 }
 
-/** The exit code: the member's result first, which hides the service's unless the member is online. */
+/** The member's exit code takes precedence. The service's is used only if the member is online. */
 function exitOf(view: ClustatView, { member, service }: Options): number {
   const ofMember = member === undefined ? 0 : memberExit(view, member);
   if (ofMember !== 0 || service === undefined) return ofMember;
   return serviceExit(view, service);
 }
 
-/** Prints rgmanager's line, then ours, which says what to do. */
+/** Prints rgmanager's error message, followed by Picket's, which includes the remedy. */
 function explainAbsence(error: unknown): undefined {
   if (!(error instanceof ControlError)) throw error;
   printError(`Could not connect to CMAN: ${PERROR[error.code ?? ''] ?? 'Input/output error'}`);

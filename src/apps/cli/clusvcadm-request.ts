@@ -1,4 +1,4 @@
-/** Reads a clusvcadm command line with rgmanager's options; the last operation wins. Pure. */
+/** Parses a clusvcadm command line with rgmanager's options. The last operation takes precedence. */
 
 import type { ServiceVerb } from '#src/api/types/commands.ts';
 import { serviceId } from '#src/config/no-service.ts';
@@ -8,18 +8,18 @@ import { getopt } from './getopt.ts';
 export type Request =
   | { readonly kind: 'usage'; readonly messages: readonly string[] }
   | { readonly kind: 'version' }
-  /** -l, -u, -S: they act at once, whatever follows. */
+  /** -l, -u and -S take effect immediately, and later options are ignored. */
   | { readonly kind: 'lock'; readonly what: 'lock' | 'unlock' | 'query'; readonly quiet: boolean }
   | { readonly kind: 'conflict'; readonly message: string }
   | {
       readonly kind: 'order';
       readonly verb: ServiceVerb;
-      /** rgmanager's words for the operation, as printed. */
+      /** rgmanager's description of the operation. */
       readonly action: string;
       /** Name of the service with its prefix. */
       readonly service: string;
       readonly node: string | undefined;
-      /** -F: enable the service where its failover domain wants it. */
+      /** -F: choose the node according to the failover domain. */
       readonly byDomain: boolean;
       readonly quiet: boolean;
     };
@@ -86,8 +86,8 @@ export type NodeMatch =
   | { readonly kind: 'none'; readonly lines: readonly string[] };
 
 /**
- * The node that `-n NAME` means, in any letter case: the one of that name, else the only one of that name but for the
- * domain, else the only one whose name begins so. rgmanager took the name with the most letters in common.
+ * Resolves `-n NAME`, ignoring case. It tries an exact match, then a unique match without the domain, then a unique
+ * prefix. (rgmanager chose the name with the most letters in common.)
  */
 export function matchNode(wanted: string, members: readonly string[]): NodeMatch {
   const named = findNode(

@@ -1,4 +1,4 @@
-/** `clusvcadm` with rgmanager's options, lines and exit codes, so that scripts and habits go on working. */
+/** `clusvcadm` with rgmanager's options, output and exit codes, so that existing scripts keep working. */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -71,31 +71,31 @@ await run('clusvcadm', async () => {
 });
 
 async function order(client: ControlClient, request: Order): Promise<number> {
-  const say = sayer(request);
+  const output = createOutput(request);
   const status = await client.status().catch((error: unknown) => explainAbsence(error));
   if (status === undefined) return 1;
   let node: string | undefined;
   if (request.node !== undefined) {
     const members = status.nodes.map(({ name }) => name);
     const match = matchNode(request.node, members);
-    for (const line of match.lines) say(`${line}\n`);
+    for (const line of match.lines) output(`${line}\n`);
     if (match.kind === 'none') return 1;
     node = match.node;
     if (request.verb === 'migrate' && status.view?.members.includes(node) !== true) {
-      say(`'${node}' is offline\n`);
+      output(`'${node}' is offline\n`);
       return 1;
     }
   }
-  say(`${intent(request, node)}...`);
-  const result = await carryOut(client, request, node, status).catch((error: unknown) => {
-    say('\n');
+  output(`${intent(request, node)}...`);
+  const result = await execute(client, request, node, status).catch((error: unknown) => {
+    output('\n');
     throw error;
   });
   const { text, exit } = resultText(result.code);
-  say(`${text}\n`);
+  output(`${text}\n`);
   if (result.code === 'SUCCESS' && (request.verb === 'enable' || request.verb === 'relocate')) {
     const elsewhere = node !== undefined && node !== result.owner;
-    say(`${elsewhere ? 'Warning: ' : ''}${request.service} is now running on ${result.owner ?? 'none'}\n`);
+    output(`${elsewhere ? 'Warning: ' : ''}${request.service} is now running on ${result.owner ?? 'none'}\n`);
   }
   if (exit !== 0 && result.message !== '') printError(`clusvcadm: ${oneLine(result.message)}`);
   return exit;
@@ -103,22 +103,22 @@ async function order(client: ControlClient, request: Order): Promise<number> {
 
 async function lock(client: ControlClient, request: Lock): Promise<number> {
   const { what } = request;
-  const say = sayer(request);
+  const output = createOutput(request);
   const status = await client.status().catch((error: unknown) => explainAbsence(error));
   if (status === undefined) return 1;
   try {
     const problem = what === 'query' ? queryProblem(status) : await lockProblem(client, what);
     if (problem !== undefined) {
-      say(`${LOCK_FAILURES[what]}\n`);
+      output(`${LOCK_FAILURES[what]}\n`);
       printError(`clusvcadm: ${oneLine(problem)}`);
       return 1;
     }
   } catch (error) {
-    say(`${LOCK_FAILURES[what]}\n`);
+    output(`${LOCK_FAILURES[what]}\n`);
     throw error;
   }
   const locked = what === 'query' ? status.locked !== undefined : what === 'lock';
-  say(`Resource groups ${locked ? 'locked' : 'unlocked'}\n`);
+  output(`Resource groups ${locked ? 'locked' : 'unlocked'}\n`);
   return 0;
 }
 
@@ -131,7 +131,7 @@ function queryProblem({ view }: StatusDocument): string | undefined {
   return view === null ? 'this node is in no view yet: see picket status' : undefined;
 }
 
-function sayer({ quiet }: { readonly quiet: boolean }): (text: string) => void {
+function createOutput({ quiet }: { readonly quiet: boolean }): (text: string) => void {
   return (text) => {
     if (!quiet) write(text);
   };
@@ -145,7 +145,7 @@ function intent(request: Order, node: string | undefined): string {
   return node === undefined ? `Local machine ${action} ${service}` : `Member ${node} ${action} ${service}`;
 }
 
-async function carryOut(
+async function execute(
   client: ControlClient,
   request: Order,
   node: string | undefined,
@@ -164,7 +164,7 @@ async function carryOut(
   }
 }
 
-/** Prints rgmanager's line, then ours, which says what to do. */
+/** Prints rgmanager's error message, followed by Picket's, which includes the remedy. */
 function explainAbsence(error: unknown): undefined {
   if (!(error instanceof ControlError)) throw error;
   printError('Could not connect to cluster service');

@@ -26,47 +26,50 @@ export function declareConfig(config: Command, end: End): void {
   const declare = (usage: string, summary: string, example: string): Command =>
     subcommand(config, usage, summary, `config ${example}`);
 
-  declare('show [version]', 'print cluster.xml as it is in force, without passwords', 'show').action(
-    (version: string | undefined, options: Options, command: Command) =>
-      end(command, (client) => show(client, version, options)),
+  declare(
+    'show [version]',
+    'print the active cluster.xml, or an earlier version, without passwords',
+    'show',
+  ).action((version: string | undefined, options: Options, command: Command) =>
+    end(command, (client) => show(client, version, options)),
   );
   declare(
     'diff <file>',
-    'what putting a file in force would stop and start; nothing is touched',
+    'show what applying a file would stop and start, without changing anything',
     'diff ./cluster.xml',
   ).action((file: string, options: Options, command: Command) =>
     end(command, (client) => diff(client, file, options)),
   );
   declare(
     'push <file>',
-    'put a file in force on all nodes, or on none; only what it touches restarts',
+    'apply a file on all nodes, or on none if any node rejects it',
     'push ./cluster.xml -m "more memory for web"',
   )
-    .option('-m, --message <why>', 'why, for the history')
-    .option('-q, --quiet', 'no progress lines')
+    .option('-m, --message <reason>', 'record a reason in the history')
+    .option('-q, --quiet', 'do not show progress')
     .action((file: string, options: Options, command: Command) =>
       end(command, (client) => push(client, file, options)),
     );
   declare(
     'restore [version]',
-    'put an earlier version in force again, with its passwords, under the next number',
-    'restore 8 -m "the new one was wrong"',
+    'reapply an earlier version, including its passwords, under a new version number',
+    'restore 8 -m "revert the memory change"',
   )
     .option(
       '--file',
-      "only write the version in force over this node's file, which is kept as cluster.xml.old",
+      "only overwrite this node's file with the active version (the old file is kept as cluster.xml.old)",
     )
-    .option('-m, --message <why>', 'why, for the history')
-    .option('-q, --quiet', 'no progress lines')
+    .option('-m, --message <reason>', 'record a reason in the history')
+    .option('-q, --quiet', 'do not show progress')
     .action((version: string | undefined, options: Options, command: Command) =>
       end(command, (client) => restore(client, version, options)),
     );
-  declare('history', 'versions that were in force: when, by whom, why', 'history').action(
+  declare('history', 'list the applied versions with their time, author and reason', 'history').action(
     (options: Options, command: Command) => end(command, (client) => history(client, options)),
   );
 }
 
-/** Prints the text to standard output, and what is known about it to standard error, so that a pipe gets a file. */
+/** Prints the metadata to standard error, so that standard output is a valid file. */
 async function show(client: ControlClient, version: string | undefined, { json }: Options): Promise<number> {
   const document = await client.config.show(version === undefined ? undefined : versionOf(version));
   if (json === true) {
@@ -80,7 +83,10 @@ async function show(client: ControlClient, version: string | undefined, { json }
 
 function versionOf(text: string): number {
   if (!/^\d{1,15}$/.test(text))
-    throw new CliError(`${text} is no version: picket config history lists them`, 2);
+    throw new CliError(
+      `${text} is not a version number. To list the versions, run: picket config history`,
+      2,
+    );
   return Number(text);
 }
 
@@ -88,10 +94,10 @@ function headLines(document: ConfigDocument, now: number): readonly string[] {
   const { version, digest, inUse, by, why, file, changing } = document;
   const when = document.since === null ? '' : `, since ${since(document.since, now)}`;
   const who = by === '' ? '' : `, by ${by}${why === '' ? '' : `: ${why}`}`;
-  const lines = [`version ${version} (${digest.slice(0, 12)})${inUse ? ' is in use' : ''}${when}${who}`];
-  if (changing.length > 0) lines.push(`not following it yet: ${changing.join(', ')}`);
+  const lines = [`version ${version} (${digest.slice(0, 12)})${inUse ? ' is active' : ''}${when}${who}`];
+  if (changing.length > 0) lines.push(`not yet applied to: ${changing.join(', ')}`);
   if (inUse && file !== null && file.digest !== digest)
-    lines.push(`${file.path} is another one: version ${file.version} (${file.digest.slice(0, 12)})`);
+    lines.push(`${file.path} differs: it contains version ${file.version} (${file.digest.slice(0, 12)})`);
   return lines;
 }
 
@@ -107,32 +113,32 @@ async function diff(client: ControlClient, file: string, { json }: Options): Pro
 
 async function push(client: ControlClient, file: string, options: Options): Promise<number> {
   const text = await readConfig(createFiles(), file);
-  return changeConfig(client, options, (person) => client.config.push({ text, name: file, ...person }));
+  return changeConfig(client, options, (author) => client.config.push({ text, name: file, ...author }));
 }
 
 async function restore(client: ControlClient, wanted: string | undefined, options: Options): Promise<number> {
   if ((wanted === undefined) !== (options.file === true))
-    throw new CliError("give either a version, to put it in force again, or --file, for this node's file", 2);
+    throw new CliError("specify either a version to reapply, or --file to restore this node's file", 2);
   if (wanted === undefined)
-    return changeConfig(client, options, (person) => client.config.restore({ file: true, ...person }));
+    return changeConfig(client, options, (author) => client.config.restore({ file: true, ...author }));
   const version = versionOf(wanted);
-  return changeConfig(client, options, (person) => client.config.restore({ version, ...person }));
+  return changeConfig(client, options, (author) => client.config.restore({ version, ...author }));
 }
 
 export async function changeConfig(
   client: ControlClient,
   { json, quiet, message: why = '' }: Pick<Options, 'json' | 'quiet' | 'message'>,
-  carryOut: (person: { readonly who: string; readonly why: string }) => Promise<ConfigPushResult>,
+  execute: (author: { readonly who: string; readonly why: string }) => Promise<ConfigPushResult>,
 ): Promise<number> {
   const { node } = await client.status();
-  const order = (): Promise<ConfigPushResult> => carryOut({ who: `${user()} on ${node}`, why });
+  const request = (): Promise<ConfigPushResult> => execute({ who: `${user()} on ${node}`, why });
   const result =
     json === true || quiet === true
-      ? await order()
+      ? await request()
       : await withProgress(
           client,
           ({ name, service }) => service !== undefined || /^config\./.test(name),
-          order,
+          request,
         );
   if (json === true) {
     print(JSON.stringify(result));
@@ -152,7 +158,7 @@ async function history(client: ControlClient, { json }: Options): Promise<number
 }
 
 function historyLines(versions: readonly ConfigVersion[], wide: number): readonly string[] {
-  const head = ['Version', 'Digest', 'Since', 'By', 'Why'].map((text) => ({ text }));
+  const head = ['Version', 'Digest', 'Since', 'By', 'Reason'].map((text) => ({ text }));
   const rows = versions.map(({ version, digest, at, by, why, inUse }) => {
     const when = at === 0 ? '-' : stamp(at).slice(0, 19);
     return [`${version}${inUse ? ' *' : ''}`, digest.slice(0, 12), when, by, why].map((text) => ({ text }));

@@ -1,26 +1,26 @@
-/** The output of `picket config diff`: what a push would do, service by service, and why it would be refused. Pure. */
+/** The output of `picket config diff`: the effect of a push on each service, and any reasons to refuse it. */
 import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
 
 export function diffLines(diff: ConfigDiff): readonly string[] {
   const { from, to, services, others, objections } = diff;
-  if (to === null) return ['the file has errors: nothing would change'];
+  if (to === null) return ['the file has errors, so nothing would change'];
   const names = `version ${from.version} (${short(from.digest)}) -> version ${to.version} (${short(to.digest)})`;
   if (from.digest === to.digest)
-    return [`version ${from.version} (${short(from.digest)}) is in use: no difference`];
+    return [`version ${from.version} (${short(from.digest)}) is already active: no differences`];
   const nothing = services.length + others.length === 0;
   return [
     names,
     ...(nothing ? ['nothing stops, starts or changes'] : []),
     ...services.flatMap(serviceLines),
-    ...(others.length === 0 ? [] : [`taken up at once: ${others.join('; ')}`]),
+    ...(others.length === 0 ? [] : [`applied immediately: ${others.join('; ')}`]),
     ...objections.map((objection) => `refused: ${objection}`),
   ];
 }
 
 function serviceLines(diff: ConfigServiceDiff): readonly string[] {
   const { service, change, owner, settings, leftAlone } = diff;
-  const where = owner === null ? 'not running' : `runs on ${owner}`;
-  if (leftAlone) return [`${service} is removed (${where}): what runs is left as it is`];
+  const where = owner === null ? 'not running' : `running on ${owner}`;
+  if (leftAlone) return [`${service} is removed (${where}): its resources are not stopped`];
   const head = `${service} is ${change} (${change === 'added' ? 'new' : where})`;
   if (change === 'changed' && owner === null) return [head, ...changedLines(diff)];
   return [
@@ -28,8 +28,10 @@ function serviceLines(diff: ConfigServiceDiff): readonly string[] {
     ...changedLines(diff),
     ...list('stop', diff.stop),
     ...list('start', diff.start),
-    ...list('goes on with new values', diff.reconfigure),
-    ...(settings.length > 0 && diff.stop.length + diff.start.length === 0 ? ['  nothing of it stops'] : []),
+    ...list('reconfigure without a restart', diff.reconfigure),
+    ...(settings.length > 0 && diff.stop.length + diff.start.length === 0
+      ? ['  no resources are stopped']
+      : []),
   ];
 }
 

@@ -1,7 +1,7 @@
 /**
- * `picket demo`: a cluster of two on this machine, for someone who has never seen one. It forms, runs three services,
- * loses a node, fences it, starts its services on the other, takes the node back and moves the services home. Real
- * daemons, real heartbeats, a real fence; nodes are process groups instead of machines.
+ * `picket demo`: runs a two-node cluster with three services on this machine. One node fails and is fenced, its peer
+ * takes over, and the services move back when the node rejoins. The daemons, heartbeats and fencing are real, but the
+ * nodes are process groups instead of machines.
  */
 import { parseArgs } from 'node:util';
 import { createControlClient } from '#src/api/client.ts';
@@ -33,26 +33,26 @@ interface DemoOptions {
   readonly json: boolean;
 }
 
-/** Deadline of every wait in the scenario, in ms. */
-const PATIENCE = 30_000;
+/** Timeout for each step of the scenario, in ms. */
+const STEP_TIMEOUT_MS = 30_000;
 const READING_MS = 2_000;
-/** Pause between two looks at the power buttons. */
+/** Polling interval for the simulated power buttons. */
 const BUTTON_MS = 500;
 const [VICTIM, SURVIVOR] = NODES;
 
 const HELP = `Usage: picket demo [options]
 
-Shows what Picket does, on this machine, in half a minute: two nodes with three services; one node dies, is fenced, and the other takes over.
-Needs no root, changes nothing, leaves nothing behind. Ctrl-C ends it.
+Demonstrate a failover on this machine in about 30 seconds. Two nodes run three services. One node fails and is
+fenced, and its peer takes over. The demo does not require root and leaves nothing behind. Press Ctrl-C to stop it.
 
 Options:
-  --keep   leave the cluster running afterwards, to look around with the other commands, until Ctrl-C
-  --json   the last line is one JSON object with the times measured
-  --help   show this
+  --keep   keep the cluster running until Ctrl-C, so that you can try other commands
+  --json   print the measured times as a JSON object on the last line
+  --help   show this help
 
 Example: picket demo --keep`;
 
-/** `picket demo` with these arguments; resolves with the exit code. */
+/** Runs `picket demo` and resolves with its exit code. */
 export async function demo(args: readonly string[]): Promise<number> {
   const { keep, json, help } = parse(args);
   if (help) {
@@ -72,7 +72,7 @@ function parse(args: readonly string[]): DemoOptions & { readonly help: boolean 
   }
 }
 
-/** Runs the demo. When this settles, nothing of it runs any more and its folder is gone, whatever happened. */
+/** Whatever the outcome, all of the demo's processes and files are gone when the promise settles. */
 async function runDemo(options: DemoOptions): Promise<number> {
   const clock = createClock();
   const cluster = await prepareCluster(DEMO_CLUSTER, { clock, random: createRandom() });
@@ -84,11 +84,11 @@ async function runDemo(options: DemoOptions): Promise<number> {
     process.once('SIGTERM', () => resolve(143));
   });
   try {
-    return await Promise.race([interrupted, play({ clock, cluster, observer, teller }, options)]);
+    return await Promise.race([interrupted, runScenario({ clock, cluster, observer, teller }, options)]);
   } catch (error) {
     teller.flush();
-    const logs = cluster.nodes.map((node) => `--- the end of ${node.name}'s log\n${node.logTail(15)}`);
-    throw new CliError(`the demo did not work: ${errorMessage(error)}\n${logs.join('\n')}`);
+    const logs = cluster.nodes.map((node) => `--- last lines of ${node.name}'s log\n${node.logTail(15)}`);
+    throw new CliError(`the demo failed: ${errorMessage(error)}\n${logs.join('\n')}`);
   } finally {
     observer.close();
     await cluster.end();
@@ -102,13 +102,13 @@ interface Stage {
   readonly teller: Storyteller;
 }
 
-async function play(stage: Stage, options: DemoOptions): Promise<number> {
+async function runScenario(stage: Stage, options: DemoOptions): Promise<number> {
   const { clock, cluster, observer, teller } = stage;
   const [victim, survivor] = cluster.nodes as readonly [LocalNode, LocalNode];
   const mayDie = new Set<LocalNode>();
   const boot = (node: LocalNode): void => {
     node.start((how) => {
-      if (!mayDie.has(node)) observer.close(`the daemon of ${node.name} ended: ${how}`);
+      if (!mayDie.has(node)) observer.close(`the daemon on ${node.name} exited (${how})`);
     });
     observer.attach(node);
   };
@@ -117,7 +117,7 @@ async function play(stage: Stage, options: DemoOptions): Promise<number> {
   teller.open(FORMING, clock.wall());
   for (const node of cluster.nodes) boot(node);
   const run = SERVICES.map((service) => ({ service, home: service === 'service:files' ? SURVIVOR : VICTIM }));
-  await observer.until('the services start on the nodes they prefer', PATIENCE, () =>
+  await observer.until('the services start on their preferred nodes', STEP_TIMEOUT_MS, () =>
     run.every(({ service, home }) => startOn(observer.all, 0, service, home)) ? true : undefined,
   );
   await closeAct(stage);
@@ -126,17 +126,19 @@ async function play(stage: Stage, options: DemoOptions): Promise<number> {
   mayDie.add(victim);
   const killed = clock.wall();
   teller.open(DYING, killed);
-  teller.note('kill', killed, `${VICTIM} is dead; ${SURVIVOR} does not know yet`);
+  teller.note('kill', killed, `${VICTIM} is down, and ${SURVIVOR} has not detected it yet`);
   await victim.kill();
-  await observer.until(`the services of ${VICTIM} start on ${SURVIVOR}`, PATIENCE, () =>
+  await observer.until(`the services of ${VICTIM} start on ${SURVIVOR}`, STEP_TIMEOUT_MS, () =>
     moved.every((service) => startOn(observer.all, killed, service, SURVIVOR)) ? true : undefined,
   );
-  await observer.until(`${VICTIM} is powered on again`, PATIENCE, () => poweredOn(observer.all, killed));
+  await observer.until(`${VICTIM} is powered on again`, STEP_TIMEOUT_MS, () =>
+    poweredOn(observer.all, killed),
+  );
   await closeAct(stage);
 
   teller.open(RETURNING, killed);
   boot(victim);
-  const result = await observer.until(`the services move back to ${VICTIM}`, PATIENCE, () =>
+  const result = await observer.until(`the services move back to ${VICTIM}`, STEP_TIMEOUT_MS, () =>
     outcome(observer.all, killed, moved),
   );
   await teller.close();
@@ -157,10 +159,10 @@ async function play(stage: Stage, options: DemoOptions): Promise<number> {
   return 0;
 }
 
-/** Ends an act. A person gets time to read; a pipe needs none. */
+/** Finishes an act. On a terminal, it pauses to give the user time to read. */
 async function closeAct({ clock, observer, teller }: Stage): Promise<void> {
   await teller.close();
   if (process.stdout.isTTY) await pause(clock, READING_MS, observer.closed);
-  // Start nothing more while everything is being removed.
+  // Nothing may be started once the cleanup has begun.
   if (observer.closed.aborted) throw new Error(String(observer.closed.reason));
 }

@@ -1,4 +1,4 @@
-/** `picket drbd use-data`: an operator decides whose copy of a replicated disk counts. */
+/** `picket drbd use-data`: lets an operator choose which copy of a replicated disk to use. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { useDataWarning } from './at-stake.ts';
@@ -12,11 +12,12 @@ import { user } from './user.ts';
 export function declareDrbd(program: Command, end: End): void {
   program
     .command('drbd')
-    .description('replicated disks')
+    .description('recover DRBD replicated disks')
+    .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
     .command('use-data <resource> <node>')
-    .description("after a loss of power: the node's copy counts, though its peer does not come back")
-    .option('-y, --yes', "don't ask")
-    .option('--json', 'print the answer as one JSON object')
+    .description("use a node's copy of the data when its peer does not return after a power failure")
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
     .action((resource: string, node: string, _options: unknown, command: Command) =>
       end(command, (client) => useData(client, resource, node, command.opts())),

@@ -1,5 +1,5 @@
 /**
- * Reads the environment that DRBD gives its handlers. Pure.
+ * Reads the environment that DRBD passes to its handlers.
  *
  * DRBD 8.4 (drbdadm-84): DRBD_RESOURCE, DRBD_PEERS (host names), DRBD_PEER (the first of them), DRBD_PEER_ADDRESS. DRBD
  * 9: DRBD_RESOURCE, DRBD_PEER_NODE_ID, DRBD_NODE_ID_<n> (host names of all), DRBD_PEER_ADDRESS.
@@ -8,22 +8,22 @@ import type { DrbdFencePeerCommand } from '#src/api/types/commands.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The call that DRBD makes; undefined without a resource: then DRBD has not called this. */
+/** Returns undefined if no resource is set, which means that the caller is not DRBD. */
 export function drbdCall(env: Environment): Omit<DrbdFencePeerCommand, 'patience'> | undefined {
   const resource = env['DRBD_RESOURCE'] ?? '';
   if (resource === '') return undefined;
   const address = env['DRBD_PEER_ADDRESS'] ?? '';
   const id = env['DRBD_PEER_NODE_ID'] ?? '';
   if (!/^\d{1,2}$/.test(id))
-    return { resource, names: words(env['DRBD_PEERS'] ?? env['DRBD_PEER']), address };
+    return { resource, names: splitNames(env['DRBD_PEERS'] ?? env['DRBD_PEER']), address };
   return {
     resource,
-    names: words(env[`DRBD_NODE_ID_${id}`] ?? env['DRBD_PEERS']),
+    names: splitNames(env[`DRBD_NODE_ID_${id}`] ?? env['DRBD_PEERS']),
     address,
     peerId: Number(id),
   };
 }
 
-function words(text: string | undefined): readonly string[] {
+function splitNames(text: string | undefined): readonly string[] {
   return (text ?? '').split(/\s+/).filter((word) => word !== '');
 }

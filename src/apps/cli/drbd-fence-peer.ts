@@ -1,7 +1,7 @@
 /**
- * `picket-drbd-fence-peer`: DRBD's fence-peer handler. Asks picketd whether the peer is off, and prints `fenced` and
- * ends with 0 only then; everything else is exit code 1. bin/picket-drbd-fence-peer makes DRBD's 7 of that: a runtime
- * that breaks has exit codes of its own, 5 and 7 among them, which must never reach DRBD.
+ * `picket-drbd-fence-peer`: DRBD's fence-peer handler. If picketd confirms that the peer is off, it prints `fenced` and
+ * exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts success to DRBD's code 7, because a crashing
+ * runtime has its own exit codes, including 5 and 7, which must never reach DRBD.
  */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
@@ -17,24 +17,24 @@ import { socketPath } from './socket-path.ts';
 import { print, printError } from './terminal.ts';
 
 const NAME = 'picket-drbd-fence-peer';
-/** Default patience in s: longer than a fence takes, shorter than what promotes a resource waits. */
-const PATIENCE = 60;
-const MOST_PATIENCE = 600;
-/** Time in ms within which a daemon that restarts is back. */
+/** The default timeout in seconds, which is longer than a fence but shorter than the timeout of a promotion. */
+const DEFAULT_TIMEOUT_S = 60;
+const MAX_TIMEOUT_S = 600;
+/** The time in ms that a daemon restart may take. */
 const AWAY_FOR = 10_000;
 const TRY_AGAIN_AFTER = 250;
 
 const clock = createClock();
 
 await run(NAME, async () => {
-  const patience = patienceOf(process.argv.slice(2)) * 1_000;
+  const patience = timeoutOf(process.argv.slice(2)) * 1_000;
   const call = drbdCall(process.env);
   if (call === undefined)
-    throw new CliError('DRBD_RESOURCE is not set: this is a handler, which DRBD calls (see docs/drbd.md)', 1);
+    throw new CliError('DRBD_RESOURCE is not set. This handler must be called by DRBD (see docs/drbd.md)', 1);
   const path = socketPath();
   const client = createControlClient(path);
   const answer = await ask(client, { ...call, patience }).catch(async (error: unknown) => {
-    await leaveNote(path, call);
+    await saveRequest(path, call);
     throw error;
   });
   const text = `${call.resource}: ${oneLine(answer.message)}`;
@@ -47,19 +47,19 @@ await run(NAME, async () => {
   return 0;
 });
 
-function patienceOf(args: readonly string[]): number {
+function timeoutOf(args: readonly string[]): number {
   const [option, value = '', ...rest] = args;
-  if (option === undefined) return PATIENCE;
+  if (option === undefined) return DEFAULT_TIMEOUT_S;
   const isUsable = option === '--timeout' && /^\d{1,3}$/.test(value) && rest.length === 0;
-  if (!isUsable || Number(value) < 1 || Number(value) > MOST_PATIENCE)
+  if (!isUsable || Number(value) < 1 || Number(value) > MAX_TIMEOUT_S)
     throw new CliError(
-      `usage: ${NAME} [--timeout SECONDS] (1 to ${MOST_PATIENCE}, ${PATIENCE} without it)`,
+      `usage: ${NAME} [--timeout SECONDS] (1 to ${MAX_TIMEOUT_S}, default ${DEFAULT_TIMEOUT_S})`,
       1,
     );
   return Number(value);
 }
 
-/** Asks the daemon. If it goes away meanwhile, it may be restarting: it is asked again for as long as there is time. */
+/** Sends the request, and retries until the timeout if the daemon is unavailable, because it may be restarting. */
 async function ask(
   client: ControlClient,
   call: DrbdFencePeerCommand,
@@ -80,16 +80,16 @@ async function ask(
   }
 }
 
-/** Leaves the call for the daemon that starts next: without it nothing would let the frozen I/O go on. */
-async function leaveNote(path: string, call: object): Promise<void> {
-  const folder = path.replace(/\/[^/]*$/, '');
+/** Saves the request for the next daemon. Otherwise nothing would resume the suspended I/O. */
+async function saveRequest(path: string, call: object): Promise<void> {
+  const directory = path.replace(/\/[^/]*$/, '');
   const files = createFiles();
   const name = encodeURIComponent(JSON.stringify(call)).slice(0, 100);
   try {
-    await files.makeFolder(folder, 0o755);
+    await files.makeFolder(directory, 0o755);
     const data = new TextEncoder().encode(JSON.stringify(call));
-    await files.writeDurably(`${folder}/drbd-call-${name}.json`, data, 0o600);
+    await files.writeDurably(`${directory}/drbd-call-${name}.json`, data, 0o600);
   } catch (error) {
-    printError(`${NAME}: the call could not be noted for the next daemon: ${String(error)}`);
+    printError(`${NAME}: cannot save the request for the next daemon: ${String(error)}`);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * `picket-drbd-unfence-peer`: DRBD's handler after a resync (unfence-peer, after-resync-target). A fence of Picket
- * leaves nothing behind that has to be undone; the daemon is only told, so that the log and the waits of status are
- * right. Always ends with 0, within seconds: DRBD has nothing to wait for here.
+ * `picket-drbd-unfence-peer`: DRBD's handler after a resync (unfence-peer, after-resync-target). There is nothing to
+ * undo after a fence, so it only notifies the daemon to keep the log and the status accurate. It always exits with 0
+ * within seconds, so that DRBD does not have to wait.
  */
 import { createControlClient } from '#src/api/client.ts';
 import { drbdCall } from './drbd-environment.ts';
@@ -16,6 +16,6 @@ try {
     await createControlClient(socketPath()).drbd.synced({ resource: call.resource, handler });
 } catch (error) {
   printError(
-    `picket-drbd-unfence-peer: picketd was not told that ${call?.resource} is synced: ${explain(error)}`,
+    `picket-drbd-unfence-peer: cannot notify picketd that ${call?.resource} is synced: ${explain(error)}`,
   );
 }

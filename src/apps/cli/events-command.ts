@@ -1,4 +1,4 @@
-/** `picket events`: prints the events that this node has kept, one line each, or those of one failover. */
+/** `picket events`: prints this node's stored events, or those of one failover, one per line. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -11,11 +11,11 @@ export interface EventsOptions {
   readonly json?: boolean;
   readonly follow?: boolean;
   readonly after?: string;
-  /** Id of a failover; true: the last one. */
+  /** A failover ID, or true for the most recent failover. */
   readonly failover?: string | true;
 }
 
-/** With `follow` it goes on until the process ends or the daemon goes away. */
+/** With `follow`, this runs until the process exits or the daemon disconnects. */
 export async function eventsCommand(client: ControlClient, options: EventsOptions): Promise<number> {
   const after = number(options.after ?? '0');
   const failover = options.failover === true ? await lastFailover(client) : options.failover;
@@ -36,7 +36,7 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
   for (const event of await client.events(after)) show(event);
   if (options.failover !== undefined && base === undefined) {
     throw new CliError(
-      `no kept event belongs to failover ${failover}; picket events --json shows the ids, picket events --failover the last one`,
+      `no stored events belong to failover ${failover}. Use picket events --json to see the IDs, or picket events --failover for the most recent one`,
     );
   }
   return 0;
@@ -44,8 +44,8 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
 
 async function lastFailover(client: ControlClient): Promise<string> {
   const events = await client.events(0);
-  // A service may be started for a failover long after the next one.
-  // One that an operator confirmed down before anybody had lost it was never fenced.
+  // Service events are ignored because a service may start long after the next failover has begun.
+  // A node that an operator confirmed down before it was lost has only a node.fenced event.
   const last = events.findLast(
     ({ name, failover }) => failover !== undefined && /^(node\.(lost|fenced)|fence\.started)$/.test(name),
   );
@@ -53,21 +53,21 @@ async function lastFailover(client: ControlClient): Promise<string> {
   return last.failover;
 }
 
-/** The node that was lost has not seen its own failover. */
+/** A lost node has no record of its own failover, so the message names a node that does. */
 async function whereToAsk(client: ControlClient): Promise<string> {
   const { node, fences } = await client.status();
   const seenBy = fences.find(({ by }) => by !== node)?.by;
-  return `${node} has seen no failover${seenBy === undefined ? '' : `; ${seenBy} has: type this there`}`;
+  return `${node} has no record of a failover${seenBy === undefined ? '' : `. Run this command on ${seenBy}`}`;
 }
 
-/** `base`: start of the failover; the line then shows seconds since that instead of the time of day. */
+/** With `base`, the start of a failover, the line shows the elapsed seconds instead of the time of day. */
 function line(event: ClusterEvent, base: number | undefined): string {
   const time =
     base === undefined ? localTime(event.at) : `+${((event.at - base) / 1000).toFixed(3).padStart(8)} s`;
   return `${time}  ${event.name.padEnd(18)} ${oneLine(event.message)}`;
 }
 
-/** `2026-11-21 02:13:05.123 +01:00`: logs of other hosts may be in UTC. */
+/** `2026-11-21 02:13:05.123 +01:00`. The offset is included because other hosts may log in UTC. */
 function localTime(at: number): string {
   const east = -new Date(at).getTimezoneOffset();
   const [hours, minutes] = [Math.floor(Math.abs(east) / 60), Math.abs(east) % 60];
@@ -76,6 +76,6 @@ function localTime(at: number): string {
 }
 
 function number(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new CliError(`--after takes a number of an event, not ${text}`, 2);
+  if (!/^\d{1,15}$/.test(text)) throw new CliError(`--after requires an event number, not ${text}`, 2);
   return Number(text);
 }

@@ -1,4 +1,4 @@
-/** `picket explain SERVICE`: where the service could run and why, and what it waits for. */
+/** `picket explain SERVICE`: shows where a service can run and what it is waiting for. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/status.ts';
@@ -11,7 +11,7 @@ export interface View {
   readonly palette: Palette;
 }
 
-/** Exit code 0; rejects with ControlError when there is no such service. */
+/** Rejects with ControlError if the service does not exist. */
 export async function explainCommand(
   client: Pick<ControlClient, 'explain'>,
   service: string,
@@ -24,21 +24,21 @@ export async function explainCommand(
   return 0;
 }
 
-/** The explanation in several lines, without a line end at the end. */
+/** Formats the explanation without a trailing newline. */
 export function explanationText(explanation: Explanation, view: View): string {
   const { service, state, owner, why, waits, rules } = explanation;
   const head = `${service} is ${state}${owner === null ? '' : ` on ${owner}`}${why === '' ? '' : `: ${oneLine(why)}`}`;
   return [
     view.palette.heading(head),
     ...rules.map((rule) => `  ${oneLine(rule)}`),
-    ...(waits === null ? [] : [`  ${view.palette.careful('waits:')} ${oneLine(waits)}`]),
+    ...(waits === null ? [] : [`  ${view.palette.careful('waiting:')} ${oneLine(waits)}`]),
     '',
     ...columns(nodeRows(explanation, view.palette), view.width, 2),
   ].join('\n');
 }
 
 function nodeRows({ nodes }: Explanation, { good, bad, dim }: Palette): readonly (readonly Cell[])[] {
-  const head = ['Node', 'Can take it', 'Why'].map((text) => ({ text, paint: dim }));
+  const head = ['Node', 'Eligible', 'Reason'].map((text) => ({ text, paint: dim }));
   const rows = nodes.map(({ node, eligible, owner, reasons }): readonly Cell[] => [
     { text: owner ? `${node} (owner)` : node },
     { text: eligible ? 'yes' : 'no', paint: eligible ? good : bad },

@@ -1,4 +1,4 @@
-/** `picket fence --test`: whether a node could be fenced, tried from every node without switching anything. */
+/** `picket fence --test`: tests a node's fence devices from every node, without fencing it. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
@@ -9,7 +9,7 @@ import { requireNode } from './given-node.ts';
 import { palette, print, printError, width } from './terminal.ts';
 import { user } from './user.ts';
 
-/** Exit code 0 only when every device works from every node; without a daemon, from this one. */
+/** Returns exit code 0 only if every device works from every node, or from this host if picketd is not running. */
 export async function fenceTestCommand(
   client: ControlClient,
   wanted: string,
@@ -27,7 +27,7 @@ export async function fenceTestCommand(
 async function test(
   client: ControlClient,
   wanted: string,
-  say: (text: string) => void,
+  output: (text: string) => void,
 ): Promise<FenceTestResult> {
   let status: StatusDocument;
   try {
@@ -36,20 +36,20 @@ async function test(
     const { testAlone } = await import('./setup/test-alone.ts');
     const found = await testAlone(error, wanted);
     if (found === undefined) throw error;
-    say('picketd does not run here: the devices were tried from this host alone; nothing was switched');
+    output('picketd is not running, so the devices were tested only from this host. No node was fenced');
     return found;
   }
   const node = requireNode(status, wanted);
-  say(`trying out how ${node} would be fenced, from every node; nothing is switched`);
+  output(`testing the fence devices of ${node} from every node (${node} will not be fenced)`);
   return client.fenceTest({ node, who: user() });
 }
 
-export function pathRows(paths: readonly FencePath[], look: Palette): readonly (readonly Cell[])[] {
-  const head = ['Device', 'From', 'Result', 'Time', 'Found'].map((text) => ({ text, paint: look.dim }));
+export function pathRows(paths: readonly FencePath[], colors: Palette): readonly (readonly Cell[])[] {
+  const head = ['Device', 'From', 'Result', 'Time', 'Details'].map((text) => ({ text, paint: colors.dim }));
   const rows = paths.map(({ device, method, from, ok, ms, result }): readonly Cell[] => [
     { text: device === '' ? '-' : `${method}/${device}` },
     { text: from },
-    ok ? { text: 'ok', paint: look.good } : { text: 'FAILED', paint: look.bad },
+    ok ? { text: 'ok', paint: colors.good } : { text: 'FAILED', paint: colors.bad },
     { text: ms === null ? '-' : took(ms) },
     { text: result },
   ]);

@@ -1,4 +1,4 @@
-/** `fence_node`: fences a node through picketd; fenced's texts and exit codes (0 success, 1 failed, 2 undefined). */
+/** `fence_node`: fences a node through picketd, with fenced's output and exit codes. */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -27,8 +27,8 @@ await run('fence_node', async () => {
   let verbose = false;
   for (const parsed of options) {
     if (parsed.option === 'v') verbose = true;
-    else if (parsed.option === 'V') return printAndLeave(`fence_node ${VERSION}`);
-    else if (parsed.option === 'h') return printAndLeave(USAGE);
+    else if (parsed.option === 'V') return printAndExit(`fence_node ${VERSION}`);
+    else if (parsed.option === 'h') return printAndExit(USAGE);
     else if (parsed.option === 'U') return await unfence(createControlClient(socketPath()), operands[0]);
     else {
       printError('message' in parsed ? (parsed.message ?? '') : '');
@@ -56,7 +56,7 @@ async function fence(client: ControlClient, wanted: string, verbose: boolean): P
   return exit;
 }
 
-/** A node that is not in cluster.xml, or has no fence method, is `undefined` to fenced. */
+/** fenced reports `undefined` for a node that is not in cluster.xml or has no fence method. */
 function outcome(result: CommandResult): readonly [word: string, exit: number] {
   if (result.code === 'SUCCESS') return ['success', 0];
   return result.code === 'NODE' || result.code === 'INVAL' ? ['undefined', 2] : ['failed', 1];
@@ -72,9 +72,8 @@ function printAttempt(node: string, event: ClusterEvent): void {
 }
 
 /**
- * Reports what became of the node's `<unfence>`. Each node's daemon carries that out itself, once in each boot, and
- * goes on until it succeeds. `undefined` for a node without `<unfence>`; start-up scripts take that exit code 2 as
- * fine.
+ * Reports the result of the node's `<unfence>`, which its own daemon executes once per boot and retries until it
+ * succeeds. A node without `<unfence>` is `undefined` (exit code 2), which init scripts treat as success.
  */
 async function unfence(client: ControlClient, name: string | undefined): Promise<number> {
   const { nodes } = await client.status();
@@ -90,7 +89,7 @@ function given({ state }: Pick<NodeHealth, 'state'>): readonly [word: string, ex
   return state === 'ok' ? ['success', 0] : ['failed', 1];
 }
 
-function printAndLeave(text: string): number {
+function printAndExit(text: string): number {
   print(text);
   return 0;
 }

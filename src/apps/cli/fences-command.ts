@@ -1,4 +1,4 @@
-/** `picket fences`: the last fences that the cluster remembers, of all nodes or of one, the newest first. */
+/** `picket fences`: lists the recent fences of one node or all nodes, newest first. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
@@ -10,7 +10,7 @@ import { stamp } from '#src/views/times.ts';
 import { requireNode } from './given-node.ts';
 import { print } from './terminal.ts';
 
-/** Exit code 0, also when there was none. */
+/** Returns exit code 0 even if there are no fences. */
 export async function fencesCommand(
   client: ControlClient,
   wanted: string | undefined,
@@ -20,20 +20,20 @@ export async function fencesCommand(
   const node = wanted === undefined ? undefined : requireNode(status, wanted);
   const fences = status.fences.filter((fence) => node === undefined || fence.node === node);
   if (options.json === true) print(JSON.stringify(fences));
-  else if (fences.length === 0) print(`no fence of ${node ?? 'any node'} is remembered`);
+  else if (fences.length === 0) print(`no fences are recorded${node === undefined ? '' : ` for ${node}`}`);
   else print(fences.flatMap((fence) => lines(fence, status)).join('\n'));
   return 0;
 }
 
 function lines(fence: FenceStatus, status: StatusDocument): readonly string[] {
   const rows: readonly (readonly Cell[])[] = [
-    ['began:', `${stamp(fence.began)}${ending(fence, status)}`],
+    ['started:', `${stamp(fence.began)}${ending(fence, status)}`],
     // The reason of a requested fence already names the operator, but old records have no reason.
-    ['by:', `${fence.by}${fence.asked === true && !fence.why ? ', as an operator asked' : ''}`],
-    ['because:', fence.why ?? ''],
-    ['with:', [fence.method, fence.device ?? ''].filter((part) => part !== '').join('/')],
+    ['by:', `${fence.by}${fence.asked === true && !fence.why ? ', requested by an operator' : ''}`],
+    ['reason:', fence.why ?? ''],
+    ['device:', [fence.method, fence.device ?? ''].filter((part) => part !== '').join('/')],
     ['agents:', fence.agentMs === undefined || fence.agentMs === null ? '' : took(fence.agentMs)],
-    ['failed:', fence.attempts === 0 ? '' : `${times(fence.attempts)}, the last time: ${fence.lastError}`],
+    ['failed:', fence.attempts === 0 ? '' : `${times(fence.attempts)}, last error: ${fence.lastError}`],
     ['proof:', fence.evidence],
   ]
     .filter(([, text]) => text !== '')
@@ -42,5 +42,7 @@ function lines(fence: FenceStatus, status: StatusDocument): readonly string[] {
 }
 
 function ending({ began, ended }: FenceStatus, { at }: StatusDocument): string {
-  return ended === null ? `, ${duration(at - began)} ago, not over yet` : `, took ${took(ended - began)}`;
+  return ended === null
+    ? `, ${duration(at - began)} ago, still in progress`
+    : `, took ${took(ended - began)}`;
 }

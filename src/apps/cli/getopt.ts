@@ -1,8 +1,8 @@
-/** POSIX option parsing as getopt(3) does it, for the commands whose options scripts have known for twenty years. */
+/** POSIX option parsing that matches getopt(3), for the rgmanager-compatible commands. */
 
 export type Parsed =
   | { readonly option: string; readonly value: string | undefined }
-  /** An unknown option, or one without its argument: getopt's '?'. `message` is getopt's own. */
+  /** An unknown option or a missing argument, with getopt's error message. */
   | { readonly option: '?'; readonly value: string | undefined; readonly message?: string };
 
 export interface Arguments {
@@ -11,33 +11,33 @@ export interface Arguments {
   readonly operands: readonly string[];
 }
 
-/** What people try with any program, and the letters that say the same; the first that the program has. */
+/** Common long options and their equivalent letters. The first letter that the program supports is used. */
 const LONG: ReadonlyMap<string, readonly string[]> = new Map([
   ['--help', ['h']],
   ['--version', ['V', 'v']],
 ]);
 
-/** `known` as in C: letters, each followed by `:` if it takes an argument. Operands may stand between options. */
+/** `known` is an option string as in C, where `:` marks an argument. Operands may appear between options. */
 export function getopt(program: string, args: readonly string[], known: string): Arguments {
   const options: Parsed[] = [];
   const operands: string[] = [];
   const queue = [...args];
-  for (let word = queue.shift(); word !== undefined; word = queue.shift()) {
-    const long = LONG.get(word)?.find((letter) => known.includes(letter));
-    if (word === '--') {
+  for (let argument = queue.shift(); argument !== undefined; argument = queue.shift()) {
+    const long = LONG.get(argument)?.find((letter) => known.includes(letter));
+    if (argument === '--') {
       operands.push(...queue.splice(0));
     } else if (long !== undefined) {
       options.push({ option: long, value: undefined });
-    } else if (word.startsWith('-') && word.length > 1) {
-      options.push(...cluster(program, word.slice(1), queue, known));
+    } else if (argument.startsWith('-') && argument.length > 1) {
+      options.push(...cluster(program, argument.slice(1), queue, known));
     } else {
-      operands.push(word);
+      operands.push(argument);
     }
   }
   return { options, operands };
 }
 
-/** Parses one word of options: `-qe web`, `-eweb`. Takes an argument that stands in the next word from `queue`. */
+/** Parses one group of options, such as `-qe web` or `-eweb`. A separate argument is taken from `queue`. */
 function cluster(program: string, letters: string, queue: string[], known: string): readonly Parsed[] {
   const found: Parsed[] = [];
   for (let index = 0; index < letters.length; index++) {

@@ -1,4 +1,4 @@
-/** Reads the files that a command names. */
+/** Reads the files specified on the command line. */
 
 import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { decodeText } from '#src/config/xml/decode.ts';
@@ -6,17 +6,17 @@ import type { Files } from '#src/host/ports.ts';
 import { CliError } from './run.ts';
 
 export interface GivenFile {
-  /** The text exactly as the daemon reads it from the file: the digests must be the same. */
+  /** The text exactly as the daemon would read it, so that the digests match. */
   readonly text: string;
   readonly mode: number;
 }
 
-/** The file; undefined when there is none. Throws CliError or HostError when it can't be a cluster.xml. */
+/** Returns undefined if the file does not exist. Throws CliError or HostError if it cannot be a cluster.xml. */
 export async function findConfig(files: Files, path: string): Promise<GivenFile | undefined> {
   const stat = await files.stat(path);
   if (stat === undefined) return undefined;
-  if (stat.kind === 'folder') throw new CliError(`${path} is a folder; name the file in it`);
-  // A file in UTF-16 takes twice its bytes.
+  if (stat.kind === 'folder') throw new CliError(`${path} is a directory. Specify a file`);
+  // A UTF-16 file is twice the size of its UTF-8 text.
   if (stat.size > 2 * LONGEST_CONFIG + 2) checkSize(path, stat.size);
   const bytes = await files.read(path);
   if (bytes === undefined) return undefined;
@@ -27,7 +27,7 @@ export async function findConfig(files: Files, path: string): Promise<GivenFile 
 
 export async function readConfig(files: Files, path: string): Promise<string> {
   const found = await findConfig(files, path);
-  if (found === undefined) throw new CliError(`there is no file ${path}`);
+  if (found === undefined) throw new CliError(`${path} does not exist`);
   return found.text;
 }
 

@@ -1,19 +1,19 @@
-/** Nodes that a command names: as cluster.xml spells them, whatever their case. */
+/** Resolves node names on the command line to their spelling in cluster.xml, ignoring case. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { CliError } from './run.ts';
 
-/** The node's name as in cluster.xml. Throws CliError, with the names that there are, for an unknown one. */
+/** Throws a CliError that lists the valid names if the node is unknown. */
 export function requireNode({ nodes }: Pick<StatusDocument, 'nodes'>, node: string): string {
   const found = findNode(nodes, node);
   if (found !== undefined) return found.name;
   const names = nodes.map(({ name }) => name).join(', ');
-  throw new CliError(`there is no node ${node}; the nodes of this cluster are ${names}`);
+  throw new CliError(`unknown node ${node}. The cluster nodes are ${names}`);
 }
 
-/** The node's name as in cluster.xml. An unknown one stays as it was typed: the daemon has an answer of its own. */
+/** Returns an unknown name unchanged, so that the daemon reports the error. */
 export async function nodeAsNamed(client: ControlClient, node: string): Promise<string> {
   return findNode((await client.status()).nodes, node)?.name ?? node;
 }

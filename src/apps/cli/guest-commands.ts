@@ -1,4 +1,4 @@
-/** `picket guest list|add` and `picket doctor`: guests of all nodes, and what keeps them from running where. */
+/** `picket guest list|add` and `picket doctor GUEST`: the guests on all nodes, and where they can run. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -23,12 +23,15 @@ export interface GuestAddOptions {
 }
 
 export function declareGuest(program: Command, end: End): void {
-  const guest = program.command('guest').description('guests of libvirt on all nodes');
+  const guest = program
+    .command('guest')
+    .description('list libvirt guests, or add one to the cluster')
+    .addHelpText('after', '\nExample:\n  picket guest add web0');
 
   subcommand(
     guest,
     'list',
-    'all guests: managed or not, where they run, which nodes could',
+    'list all guests, whether they are managed, and where they run or can run',
     'guest list',
   ).action((options: { readonly json?: boolean }, command: Command) =>
     end(command, (client) => list(client, options)),
@@ -36,29 +39,29 @@ export function declareGuest(program: Command, end: End): void {
   subcommand(
     guest,
     'add <name>',
-    'look after a guest that libvirt knows: checks all nodes, shows the change, asks',
+    'add an existing libvirt guest to the cluster, after checking all nodes',
     'guest add web0 --domain prefer_n01',
   )
-    .option('--domain <name>', 'its failover domain')
-    .option('--disk-drbd <resource...>', 'DRBD resources that hold its disks')
-    .option('--set <name=value...>', 'other attributes of its <vm>, such as migrate_transport=tls')
-    .option('--dry-run', 'change nothing')
-    .option('--force', 'also when something speaks against it on a node')
-    .option('-y, --yes', "don't ask")
+    .option('--domain <name>', 'failover domain of the guest')
+    .option('--disk-drbd <resource...>', "DRBD resources that hold the guest's disks")
+    .option('--set <name=value...>', 'set other <vm> attributes, such as migrate_transport=tls')
+    .option('--dry-run', 'show the change without applying it')
+    .option('--force', 'ignore failed checks')
+    .option('-y, --yes', 'do not ask for confirmation')
     .action((name: string, options: GuestAddOptions, command: Command) =>
       end(command, (client) => guestAddCommand(client, name, options)),
     );
   guest
     .command('may-start <name>', { hidden: true })
-    .description('for the hook of libvirt: exit code 0 when the guest may start on this node now')
-    .option('--coming', 'as a copy that a live migration brings')
+    .description('exit with 0 if the guest may start on this node now (used by the libvirt hook)')
+    .option('--coming', 'the guest is arriving by live migration')
     .action((name: string, { coming }: { readonly coming?: boolean }, command: Command) =>
       end(command, (client) => mayStart(client, name, coming === true)),
     );
   subcommand(
     program,
     'doctor [guest...]',
-    'what is wrong, on all nodes, and the command that helps; of guests: what keeps them from running',
+    'check all nodes or specific guests, and suggest fixes',
     'doctor',
   ).action(async (names: readonly string[], options: { readonly json?: boolean }, command: Command) => {
     const { doctorCommand } = await import('./doctor/command.ts');
@@ -68,7 +71,7 @@ export function declareGuest(program: Command, end: End): void {
   });
 }
 
-/** Exit code 3 when no daemon answers: the hook may ask again. */
+/** Exits with code 3 if the daemon does not respond, so that the hook can retry. */
 async function mayStart(client: ControlClient, name: string, coming: boolean): Promise<number> {
   const { allowed, message } = await client.guests.mayStart(name, coming).catch((error: unknown) => {
     const isAway = error instanceof ControlError && (error.kind === 'no-daemon' || error.kind === 'gone');
@@ -89,7 +92,7 @@ async function list(client: ControlClient, { json }: { readonly json?: boolean }
   return found.nodes.every(({ problem }) => problem === '') ? 0 : 1;
 }
 
-/** Exit code 0 when nothing stands against these guests on any node. */
+/** Returns exit code 0 if the guests have no errors on any node. */
 async function doctor(
   client: ControlClient,
   names: readonly string[],
@@ -97,17 +100,17 @@ async function doctor(
 ): Promise<number> {
   const found = await client.guests.look(names);
   const { guests } = found;
-  const isWell =
+  const isHealthy =
     found.nodes.every(({ problem }) => problem === '') &&
     guests.every(({ findings, nodes }) =>
       [...findings, ...nodes.flatMap((node) => node.findings)].every(({ severity }) => severity !== 'error'),
     );
-  if (json === true) print(JSON.stringify({ ok: isWell, nodes: found.nodes, guests }));
+  if (json === true) print(JSON.stringify({ ok: isHealthy, nodes: found.nodes, guests }));
   else for (const line of doctorLines(found.nodes, guests, palette())) print(line);
-  return isWell ? 0 : 1;
+  return isHealthy ? 0 : 1;
 }
 
-/** `picket guest add`: exit code 0 when the guest is managed. */
+/** `picket guest add`. Returns exit code 0 if the guest is now managed. */
 export async function guestAddCommand(
   client: ControlClient,
   name: string,
@@ -119,10 +122,12 @@ export async function guestAddCommand(
   const attributes = Object.fromEntries((options.set ?? []).map(pair));
   const wanted = { name, drbd: diskDrbd, attributes, force, who, ...(domain !== undefined && { domain }) };
   const plan = await client.guests.add({ ...wanted, dryRun: true });
-  // Reasons against the guest are printed once, below.
+  // Failed checks are printed only once, below.
   if (json !== true && plan.ok) show(plan);
-  const goesOn = plan.ok && !dryRun && (await confirmed(yes));
-  const result = goesOn ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest }) : plan;
+  const shouldApply = plan.ok && !dryRun && (await confirmed(yes));
+  const result = shouldApply
+    ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
+    : plan;
   if (json === true) {
     print(JSON.stringify(result));
     return result.ok ? 0 : 1;
@@ -131,21 +136,21 @@ export async function guestAddCommand(
     for (const problem of result.problems) printError(oneLine(problem));
     throw new CliError(result.message);
   }
-  if (!goesOn && !dryRun) throw new CliError('nothing was done');
+  if (!shouldApply && !dryRun) throw new CliError('canceled; nothing was changed');
   print(result.message);
   return 0;
 }
 
 function pair(text: string): readonly [string, string] {
   const at = text.indexOf('=');
-  if (at < 1) throw new CliError(`--set takes NAME=VALUE, not ${text}`, 2);
+  if (at < 1) throw new CliError(`--set requires NAME=VALUE, not ${text}`, 2);
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
 function show({ report, diff }: GuestAddResult): void {
   if (report !== null) {
     const running = report.on.find(({ state }) => state !== 'off');
-    print(`${report.name} ${running === undefined ? 'does not run' : `runs on ${running.node}`}`);
+    print(`${report.name} ${running === undefined ? 'is not running' : `is running on ${running.node}`}`);
     for (const line of findingLines(report, palette())) print(line);
   }
   if (diff.length > 0) print(['cluster.xml:', ...diff].map(oneLine).join('\n'));
@@ -154,16 +159,14 @@ function show({ report, diff }: GuestAddResult): void {
 async function confirmed(yes: boolean): Promise<boolean> {
   if (yes) return true;
   if (!process.stdin.isTTY)
-    throw new CliError('there is no terminal to ask at; --yes goes on without asking', 2);
-  return /^y(?:es)?$/i.test((await question('Put this in force? [y/N] ')).trim());
+    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
+  return /^y(?:es)?$/i.test((await question('Apply this change? [y/N] ')).trim());
 }
 
-// Guests and what was found about them as text.
-
-function guestRows(guests: readonly GuestReport[], look: Palette): readonly (readonly Cell[])[] {
-  const head = ['Guest', 'Service', 'Runs on', 'Known on', 'Could run on'].map((text) => ({
+function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (readonly Cell[])[] {
+  const head = ['Guest', 'Service', 'Running on', 'Defined on', 'Can run on'].map((text) => ({
     text,
-    paint: look.dim,
+    paint: colors.dim,
   }));
   const rows = guests.map((guest): readonly Cell[] => {
     const up = guest.on.filter(({ state }) => state !== 'off');
@@ -171,7 +174,7 @@ function guestRows(guests: readonly GuestReport[], look: Palette): readonly (rea
     return [
       { text: guest.name },
       { text: guest.service ?? '-' },
-      { text: runs.join(', ') || '-', ...(up.length > 1 && { paint: look.bad }) },
+      { text: runs.join(', ') || '-', ...(up.length > 1 && { paint: colors.bad }) },
       { text: guest.on.map(({ node }) => node).join(', ') || '-' },
       {
         text:
@@ -185,41 +188,43 @@ function guestRows(guests: readonly GuestReport[], look: Palette): readonly (rea
   return [head, ...rows];
 }
 
-function findingLines(guest: GuestReport, look: Palette): readonly string[] {
+function findingLines(guest: GuestReport, colors: Palette): readonly string[] {
   return [
-    ...guest.findings.flatMap((one) => lines(one, look)),
+    ...guest.findings.flatMap((one) => lines(one, colors)),
     ...guest.nodes.flatMap(({ node, starts, migrates, findings }) => [
-      `  ${node}: ${verdict(starts, migrates, look)}`,
-      ...findings.flatMap((one) => lines(one, look).map((line) => `  ${line}`)),
+      `  ${node}: ${verdict(starts, migrates, colors)}`,
+      ...findings.flatMap((one) => lines(one, colors).map((line) => `  ${line}`)),
     ]),
   ];
 }
 
-function verdict(starts: boolean, migrates: boolean, look: Palette): string {
-  if (!starts) return look.bad("can't run there");
-  return migrates ? look.good('can run and migrate there') : look.careful('can run there, not migrate');
+function verdict(starts: boolean, migrates: boolean, colors: Palette): string {
+  if (!starts) return colors.bad('cannot run on this node');
+  return migrates
+    ? colors.good('can run on and migrate to this node')
+    : colors.careful('can run on this node, but cannot migrate to it');
 }
 
-function lines({ severity, text, fix }: Finding, look: Palette): readonly string[] {
-  const word = severity === 'error' ? look.bad('error') : look.careful('warning');
-  return [`  ${word}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${look.dim(oneLine(fix))}`])];
+function lines({ severity, text, fix }: Finding, colors: Palette): readonly string[] {
+  const label = severity === 'error' ? colors.bad('error') : colors.careful('warning');
+  return [`  ${label}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${colors.dim(oneLine(fix))}`])];
 }
 
 function doctorLines(
   nodes: GuestsResult['nodes'],
   guests: readonly GuestReport[],
-  look: Palette,
+  colors: Palette,
 ): readonly string[] {
-  const none = guests.length === 0 ? ['no guest is managed: picket guest add NAME'] : [];
+  const none = guests.length === 0 ? ['no guests are managed. To add one, run: picket guest add NAME'] : [];
   return [
     ...nodes.flatMap(({ node, problem, findings }) => [
-      ...(problem === '' ? [] : [`${node}: ${look.bad(oneLine(problem))}`]),
-      ...(findings.length === 0 ? [] : [`${node}:`, ...findings.flatMap((one) => lines(one, look))]),
+      ...(problem === '' ? [] : [`${node}: ${colors.bad(oneLine(problem))}`]),
+      ...(findings.length === 0 ? [] : [`${node}:`, ...findings.flatMap((one) => lines(one, colors))]),
     ]),
     ...none,
     ...guests.flatMap((guest) => [
-      `${look.heading(guest.name)} (${guest.service ?? 'not managed'})`,
-      ...findingLines(guest, look),
+      `${colors.heading(guest.name)} (${guest.service ?? 'not managed'})`,
+      ...findingLines(guest, colors),
     ]),
   ];
 }

@@ -1,4 +1,4 @@
-/** This host's name, with its domain if it is set so: a node of cluster.xml, mostly. */
+/** Reads the kernel's host name, which may include a domain and usually matches a node in cluster.xml. */
 import type { Files } from '#src/host/ports.ts';
 
 export async function readHostname(files: Pick<Files, 'read'>): Promise<string> {

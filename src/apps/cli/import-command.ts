@@ -1,4 +1,4 @@
-/** `picket config import`: a cluster.xml from Heartbeat's ha.cf and haresources, written only if it is a good one. */
+/** `picket config import`: converts Heartbeat's ha.cf and haresources, and writes cluster.xml only if it is valid. */
 import { basename, dirname, join } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -34,12 +34,12 @@ export interface ImportCommandOptions {
   readonly fencing?: boolean;
 }
 
-const FOLDER = '/etc/picket';
+const CONFIG_DIRECTORY = '/etc/picket';
 const KEY_FILE = 'authkey';
 const ONLY_OWNER = 0o600;
-const EVERYBODY_READS = 0o644;
+const WORLD_READABLE = 0o644;
 const SIZE_LIMIT = 4 * 1024 * 1024;
-/** Blanks of web pages. */
+/** Unusual spaces in text that was copied from a web page. */
 const PASTED_BLANK = new RegExp(`[${ODD_BLANKS}]`, 'g');
 const LINE_END = /\r\n|\n|\r/;
 
@@ -50,9 +50,9 @@ interface NewFile {
 }
 
 /**
- * Exit code 0 when a cluster.xml that `picket check` accepts was written (to standard output without --output), else 1,
- * and then nothing is written. Existing files are never replaced. Keys and passwords are never printed, but for the
- * one kind that only cluster.xml can hold.
+ * Returns exit code 0 after writing a valid cluster.xml (to standard output without --output). Otherwise it writes
+ * nothing and returns 1. Existing files are never overwritten. Keys and passwords are never printed, except for the
+ * kind of password that can only be stored in cluster.xml.
  */
 export async function importCommand(options: ImportCommandOptions): Promise<number> {
   const files = createFiles();
@@ -70,18 +70,22 @@ export async function importCommand(options: ImportCommandOptions): Promise<numb
       systemd: options.systemd === true,
       noFencing: options.fencing === false,
       stonithFile: await readStonithFile(files, haCf),
-      folder: FOLDER,
+      folder: CONFIG_DIRECTORY,
     },
   );
   const notes = [...result.notes];
   const problems = [...result.problems];
   if (haresources === undefined)
-    notes.push({ file: haCf.file, line: undefined, message: 'no --haresources: the file has no services' });
+    notes.push({
+      file: haCf.file,
+      line: undefined,
+      message: '--haresources was not specified, so cluster.xml has no services',
+    });
   else if (readDirectives(haresources).length === 0)
     notes.push({
       file: haresources.file,
       line: undefined,
-      message: 'it is empty: cluster.xml has no services',
+      message: 'the file is empty, so cluster.xml has no services',
     });
   if (authkeys !== undefined) notes.push(explainAuthkeys(authkeys));
   const name = output ?? 'cluster.xml';
@@ -90,14 +94,18 @@ export async function importCommand(options: ImportCommandOptions): Promise<numb
     result.xml === undefined ? [] : newFiles(output, result.xml, result, authkeys !== undefined);
   for (const { path } of created)
     if ((await files.stat(path)) !== undefined)
-      problems.push({ file: path, line: undefined, message: 'the file exists, and is not replaced' });
+      problems.push({
+        file: path,
+        line: undefined,
+        message: 'the file already exists and will not be overwritten',
+      });
   const ok = problems.length === 0;
   if (ok) for (const file of created) await write(files, file);
   report(options, result, created, notes, problems);
   return ok ? 0 : 1;
 }
 
-/** Adds the problems that `picket check` would report about the file; its warnings become notes. */
+/** Adds the errors that `picket check` would report to `problems`, and its warnings to `notes`. */
 function check(xml: string, name: string, notes: Finding[], problems: Finding[]): void {
   for (const problem of loadShown(xml, name, agents, undefined, true).problems) {
     const { line, severity, message, hint } = problem;
@@ -113,13 +121,13 @@ function newFiles(
   withKey: boolean,
 ): readonly NewFile[] {
   if (output === undefined) return [];
-  const folder = dirname(output);
-  const key = { path: join(folder, KEY_FILE), text: generateKey(createRandom()), mode: ONLY_OWNER };
+  const directory = dirname(output);
+  const key = { path: join(directory, KEY_FILE), text: generateKey(createRandom()), mode: ONLY_OWNER };
   return [
-    // cluster.xml comes last, when all files that it names are there.
+    // cluster.xml is written last, so that all files it refers to already exist.
     ...(withKey ? [key] : []),
-    ...secrets.map(({ name, text }) => ({ path: join(folder, name), text, mode: ONLY_OWNER })),
-    { path: output, text: xml, mode: secretInside ? ONLY_OWNER : EVERYBODY_READS },
+    ...secrets.map(({ name, text }) => ({ path: join(directory, name), text, mode: ONLY_OWNER })),
+    { path: output, text: xml, mode: secretInside ? ONLY_OWNER : WORLD_READABLE },
   ];
 }
 
@@ -139,24 +147,31 @@ function report(
   }
   if (!ok) {
     for (const finding of problems) printError(`error: ${oneLine(formatFinding(finding))}`);
-    const count = notes.length === 1 ? '1 note follows' : `${notes.length} notes follow`;
-    const others = notes.length === 0 ? '' : ` (${count} once these are settled)`;
-    printError(`nothing is written: ${problems.length} to settle first${others}`);
+    const count = notes.length === 1 ? '1 note' : `${notes.length} notes`;
+    const others = notes.length === 0 ? '' : ` (${count} will be shown afterward)`;
+    printError(
+      `nothing was written. Fix ${problems.length} ${problems.length === 1 ? 'error' : 'errors'} first${others}`,
+    );
     return;
   }
   if (output === undefined) printFile(xml ?? '');
   for (const finding of notes) printError(`note: ${oneLine(formatFinding(finding))}`);
   if (output === undefined) {
     for (const { name } of secrets)
-      printError(`note: write the password for ${FOLDER}/${name} there, mode 0600; --output FILE does it`);
+      printError(
+        `note: write the password to ${CONFIG_DIRECTORY}/${name} with mode 0600, or use --output FILE to create the file`,
+      );
     if (authkeys !== undefined)
-      printError(`note: make the key with: picket keygen ${FOLDER}/${KEY_FILE}; --output FILE does it`);
+      printError(
+        `note: generate the key with picket keygen ${CONFIG_DIRECTORY}/${KEY_FILE}, or use --output FILE to create it`,
+      );
     return;
   }
-  for (const path of paths) printError(`written: ${path}`);
-  const keygen = authkeys === undefined ? ` Make the key with: picket keygen ${FOLDER}/${KEY_FILE}.` : '';
+  for (const path of paths) printError(`wrote ${path}`);
+  const keygen =
+    authkeys === undefined ? ` Generate the key with: picket keygen ${CONFIG_DIRECTORY}/${KEY_FILE}.` : '';
   printError(
-    `Read the notes, then copy ${names(created)} to ${FOLDER} on every node, with the same modes.${keygen}`,
+    `Read the notes, then copy ${names(created)} to ${CONFIG_DIRECTORY} on every node, with the same modes.${keygen}`,
   );
 }
 
@@ -171,23 +186,23 @@ async function write(files: Files, { path, text, mode }: NewFile): Promise<void>
 
 async function readText(files: Files, path: string): Promise<SourceText> {
   const stat = await files.stat(path);
-  if (stat === undefined) throw new CliError(`there is no file ${path}`);
-  if (stat.kind !== 'file') throw new CliError(`${path} is no file`);
+  if (stat === undefined) throw new CliError(`${path} does not exist`);
+  if (stat.kind !== 'file') throw new CliError(`${path} is not a regular file`);
   if (stat.size > SIZE_LIMIT)
-    throw new CliError(`${path} has ${stat.size} bytes; a file of Heartbeat may have ${SIZE_LIMIT}`);
+    throw new CliError(`${path} is too large for a Heartbeat file (${stat.size} bytes, limit ${SIZE_LIMIT})`);
   const data = await files.read(path);
-  if (data === undefined) throw new CliError(`there is no file ${path}`);
+  if (data === undefined) throw new CliError(`${path} does not exist`);
   const text = decodeText(data).replace(PASTED_BLANK, ' ');
-  if (text.includes('\0')) throw new CliError(`${path} is not text: save it as UTF-8`);
-  const line = text.split(LINE_END).findIndex((words) => words.replace(/#.*/, '').includes('\uFFFD'));
+  if (text.includes('\0')) throw new CliError(`${path} is not a text file. Save it as UTF-8`);
+  const line = text.split(LINE_END).findIndex((content) => content.replace(/#.*/, '').includes('\uFFFD'));
   if (line !== -1)
     throw new CliError(
-      `${path}:${line + 1}: this line is not UTF-8; iconv -f WINDOWS-1252 -t UTF-8 converts the file`,
+      `${path}:${line + 1}: this line is not valid UTF-8. Convert the file with: iconv -f WINDOWS-1252 -t UTF-8`,
     );
   return { file: path, text };
 }
 
-/** Reads the file that `stonith TYPE FILE` names; undefined where it is missing: it may be on another node. */
+/** Reads the file in `stonith TYPE FILE`. A missing file is not an error, because it may be on another node. */
 async function readStonithFile(files: Files, haCf: SourceText): Promise<SourceText | undefined> {
   const path = namedStonithFile(haCf);
   if (path === undefined || (await files.stat(path))?.kind !== 'file') return undefined;

@@ -1,4 +1,4 @@
-/** `picket keygen`: a new key file, readable by its owner alone, never over an existing one by accident. */
+/** `picket keygen`: creates a key file that only its owner can read. Overwriting a file requires --force. */
 import { addKey, generateKey, loadKey } from '#src/config/key-file.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files, Random } from '#src/host/ports.ts';
@@ -15,21 +15,21 @@ export interface KeygenOptions {
 
 const ONLY_OWNER = 0o600;
 
-/** Exit code 0 when the file is on the disk. The key itself is never printed. */
+/** Returns exit code 0 once the file is on disk. The key is never printed. */
 export async function keygenCommand(path: string, { json, force, add }: KeygenOptions): Promise<number> {
   const files = createFiles();
   const random = createRandom();
   if (add === true) return addCommand(files, random, path, json === true);
   if (force !== true && (await files.stat(path)) !== undefined) {
     throw new CliError(
-      `${path} exists; nodes with another key could not join any more (--force replaces it)`,
+      `${path} already exists. Replacing it would lock out nodes that use the old key. Use --force to replace it anyway`,
     );
   }
   await files.writeDurably(path, new TextEncoder().encode(generateKey(random)), ONLY_OWNER);
   print(
     json === true
       ? JSON.stringify({ ok: true, file: path })
-      : `${path} made. Copy it to every node, mode 0600.`,
+      : `Created ${path}. Copy it to every node with mode 0600.`,
   );
   return 0;
 }
@@ -39,7 +39,8 @@ async function addCommand(files: Files, random: Random, path: string, json: bool
   if (!result.ok) throw new CliError(result.problem);
   const text = new TextDecoder().decode(await files.read(path));
   const more = addKey(text, result.keys, random);
-  if (more === undefined) throw new CliError(`${path} holds 255 keys: remove some`);
+  if (more === undefined)
+    throw new CliError(`${path} already contains the maximum of 255 keys. Remove some first`);
   await files.writeDurably(path, new TextEncoder().encode(more), ONLY_OWNER);
   print(
     json

@@ -1,4 +1,4 @@
-/** `picket metrics`: what Prometheus would read, for the textfile collector of its node_exporter. */
+/** `picket metrics`: prints Prometheus metrics for node_exporter's textfile collector. */
 import type { Command } from 'commander';
 import { ControlError } from '#src/api/client-error.ts';
 import { metricsText, up } from '#src/api/metrics/exposition.ts';
@@ -8,7 +8,7 @@ import { print } from './terminal.ts';
 export function declareMetrics(program: Command, end: End): void {
   program
     .command('metrics')
-    .description("print metrics for Prometheus, for node_exporter's textfile collector")
+    .description("print Prometheus metrics for node_exporter's textfile collector")
     .addHelpText(
       'after',
       '\nExample:\n  picket metrics > picket.tmp && mv picket.tmp /var/lib/prometheus/node-exporter/picket.prom',
@@ -21,7 +21,7 @@ export function declareMetrics(program: Command, end: End): void {
     });
 }
 
-/** A file that says so is an alert; one that stays as it was is none. */
+/** Reports that the daemon is down, because a stale metrics file would not trigger an alert. */
 function withoutDaemon(error: unknown): string {
   if (error instanceof ControlError && error.kind !== 'denied' && error.kind !== 'refused')
     return metricsText([up(false)]);

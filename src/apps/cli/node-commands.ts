@@ -1,4 +1,4 @@
-/** `picket fence` and `picket confirm-down`: the two commands that can destroy something, so they ask first. */
+/** `picket fence` and `picket confirm-down`. Both can destroy data, so they ask for confirmation. */
 import { createInterface } from 'node:readline';
 import type { ControlClient } from '#src/api/client.ts';
 import { confirmDownWarning, fenceWarning } from './at-stake.ts';
@@ -13,7 +13,7 @@ export interface AskOptions extends OrderOptions {
   readonly yes?: boolean;
 }
 
-/** Exit code 0 when the node is confirmed off. */
+/** Returns exit code 0 if the node is confirmed off. */
 export async function fenceCommand(
   client: ControlClient,
   wanted: string,
@@ -23,13 +23,15 @@ export async function fenceCommand(
   const status = await client.status();
   const node = requireNode(status, wanted);
   await askForName(node, options, fenceWarning(status, node, action));
-  const order = (): ReturnType<ControlClient['fence']> => client.fence({ node, action });
+  const request = (): ReturnType<ControlClient['fence']> => client.fence({ node, action });
   const silent = options.json === true || options.quiet === true;
-  const result = silent ? await order() : await withProgress(client, (event) => event.node === node, order);
+  const result = silent
+    ? await request()
+    : await withProgress(client, (event) => event.node === node, request);
   return report(result, node, 'fence', options.json === true);
 }
 
-/** Exit code 0 when the confirmation is recorded. The record names the user, also behind sudo. */
+/** Returns exit code 0 once the confirmation is recorded. The record names the real user, even under sudo. */
 export async function confirmDownCommand(
   client: ControlClient,
   wanted: string,
@@ -38,21 +40,21 @@ export async function confirmDownCommand(
   const status = await client.status();
   const node = requireNode(status, wanted);
   await askForName(node, options, confirmDownWarning(status, node));
-  const word = options.althoughPowerIsOn === true ? { althoughPowerIsOn: true } : {};
-  const result = await client.confirmDown({ node, who: user(), ...word });
+  const override = options.althoughPowerIsOn === true ? { althoughPowerIsOn: true } : {};
+  const result = await client.confirmDown({ node, who: user(), ...override });
   return report(result, node, 'confirm-down', options.json === true);
 }
 
-/** Shows the warning, and goes on only when somebody types the node's name, or has said so in advance. */
+/** Shows the warning and requires the operator to type the node name, unless --yes was given. */
 export async function askForName(node: string, { yes }: AskOptions, warning: string): Promise<void> {
   if (yes === true) return;
   if (!process.stdin.isTTY) {
     printError(warning);
-    throw new CliError('there is no terminal to ask at; --yes goes on without asking', 2);
+    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
   }
   printError(warning);
-  const answer = await question(`Type the node's name to go on: `);
-  if (answer.trim() !== node) throw new CliError('nothing was done');
+  const answer = await question('Type the node name to continue: ');
+  if (answer.trim() !== node) throw new CliError('canceled; nothing was changed');
 }
 
 export function question(text: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** Why no daemon runs here, as far as this host shows it. */
+/** Determines why picketd is not running on this host. */
 
 import { ControlError } from '#src/api/client-error.ts';
 import { largeFiles } from '#src/conditions/remedies.ts';
@@ -8,10 +8,10 @@ import { createFiles } from '#src/host/files.ts';
 import type { DiskFacts } from '#src/preflight/host-facts.ts';
 
 const MEBIBYTE = 1024 * 1024;
-/** What takes more than this part of a disk is worth a look. */
+/** Files larger than this fraction of the disk are worth listing. */
 const LARGE_PART = 0.04;
 
-/** The error, or one that also says since when picketd is gone, and what keeps it from starting: it would end again. */
+/** Extends the error with the time of picketd's last exit and any problem that would prevent it from starting. */
 export async function withCause(error: unknown): Promise<unknown> {
   if (!(error instanceof ControlError) || error.kind !== 'no-daemon' || process.getuid?.() !== 0)
     return error;
@@ -23,7 +23,7 @@ export async function withCause(error: unknown): Promise<unknown> {
 async function withObstacle(error: ControlError): Promise<ControlError> {
   const { findAlone } = await import('./doctor/alone.ts');
   const findings = await findAlone(error, createClock().wall());
-  // What follows the daemon's own finding does not keep it from starting.
+  // Findings after the daemon's own finding do not prevent it from starting.
   const before = findings.slice(
     0,
     findings.findIndex(({ area }) => area === 'daemon'),
@@ -35,15 +35,15 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
     const { hostHere } = await import('./doctor/host.ts');
     return withFullDisk(error, (await hostHere(createFiles())).disk);
   }
-  const mend = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
-  const message = `picketd is not running on this host, and can't start: ${first.text}: ${mend}; journalctl -u picket has more`;
+  const fix = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
+  const message = `picketd is not running on this host and cannot start: ${first.text}. To fix this, run: ${fix}. For details, see journalctl -u picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }
 
-/** picketd stores that it starts before it does anything else. */
+/** picketd cannot start on a full disk, because it must record its start before it does anything else. */
 export function withFullDisk(error: ControlError, disk: DiskFacts | undefined): ControlError {
   if (disk === undefined || disk.free >= MEBIBYTE) return error;
   const find = largeFiles({ mount: disk.mount, large: Math.ceil((disk.size * LARGE_PART) / MEBIBYTE) });
-  const message = `picketd is not running on this host, and the disk under ${disk.path} is full: it can't start without room there. What takes most of it: ${commandLine(find)}; make room, then: systemctl start picket`;
+  const message = `picketd is not running on this host and cannot start because the file system of ${disk.path} is full. To find large files, run: ${commandLine(find)}. Free some space, then run: systemctl start picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }

@@ -1,4 +1,4 @@
-/** What packages and shells ask: whether this node could leave its cluster now, and the names that a command may take. */
+/** Hidden commands for package scripts (whether this node can leave) and for shell completion (names). */
 import { Argument, type Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -15,18 +15,18 @@ type Kind = 'services' | 'nodes';
 export function declareForPackages(program: Command, end: End): void {
   program
     .command('may-leave', { hidden: true })
-    .description('exit code 1, with the reasons, when a service would keep this node from leaving')
+    .description('print the reasons and exit with 1 if a service prevents this node from leaving')
     .action((_options: unknown, command: Command) => end(command, mayLeave));
   program
     .command('names', { hidden: true })
-    .description('for completion: one name a line, nothing without a daemon')
+    .description('print one name per line for shell completion, or nothing if picketd is down')
     .addArgument(new Argument('<kind>').choices(['services', 'nodes']))
     .action((kind: Kind, _options: unknown, command: Command) =>
       end(command, (client) => names(client, kind)),
     );
 }
 
-/** Exit code 3 when no daemon answers: then nothing is known. */
+/** Exits with code 3 if the daemon does not respond, because the answer is then unknown. */
 async function mayLeave(client: ControlClient): Promise<number> {
   const status = await client.status().catch((error: unknown) => {
     throw error instanceof ControlError ? new CliError(error.message, 3) : error;
@@ -36,15 +36,16 @@ async function mayLeave(client: ControlClient): Promise<number> {
   return reasons.length === 0 ? 0 : 1;
 }
 
-/** Services that only a person can make leave this node, each with the command that does. */
+/** The services that cannot leave this node without an operator, each with its remedy. */
 export function whatStays({
   node,
   services,
   maintenance,
 }: Pick<StatusDocument, 'node' | 'services' | 'maintenance'>): readonly string[] {
   return services.flatMap(({ id, state, owner, frozen, why }) => {
-    // Where a service in `error` runs, nobody knows.
-    if (state === 'error' || (state === 'failed' && owner === node)) return [`${id} is in ${state}: ${why}`];
+    // A service in `error` may be running on any node.
+    if (state === 'error' || (state === 'failed' && owner === node))
+      return [`${id} is in state ${state}: ${why}`];
     if (state !== 'started' || owner !== node) return [];
     if (maintenance !== undefined)
       return [`${id} is in maintenance: ${commandLine(picket('maintenance', 'off'))}`];

@@ -1,7 +1,8 @@
-/** `picket`: runs the subcommand that was called. */
+/** `picket`: runs the requested subcommand. */
 import { CommanderError } from 'commander';
-import { createProgram } from './program.ts';
+import { createProgram, VERSION_REQUESTED } from './program.ts';
 import { run } from './run.ts';
+import { print } from './terminal.ts';
 
 await run('picket', async () => {
   const { program, exitCode } = createProgram();
@@ -10,7 +11,11 @@ await run('picket', async () => {
     return exitCode();
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    // Commander has printed its message. Asking for help or the version is no mistake.
+    if (error.code === VERSION_REQUESTED) {
+      const { versionLine } = await import('./version.ts');
+      print(await versionLine());
+    }
+    // Commander has already printed its message. A request for help or the version is not an error.
     return error.exitCode === 0 ? 0 : 2;
   }
 });

@@ -1,13 +1,13 @@
-/** The subcommands of `picket`: each is declared here, and loaded only when it is called, so that `picket status` starts fast. */
-import { Command } from 'commander';
+/** Declares the subcommands of `picket`. Their code is loaded on demand, so that `picket status` starts quickly. */
+import { Command, CommanderError } from 'commander';
 import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
-import { VERSION } from '#src/wire/version.ts';
 import { declareConfig } from './config-commands.ts';
 import { declareDrbd } from './drbd-commands.ts';
 import type { EventsOptions } from './events-command.ts';
 import { declareGuest } from './guest-commands.ts';
+import { organizeHelp } from './help-groups.ts';
 import type { ImportCommandOptions } from './import-command.ts';
 import { declareMetrics } from './metrics-command.ts';
 import { withCause } from './not-running.ts';
@@ -35,6 +35,9 @@ interface FenceOptions {
   readonly test?: boolean;
 }
 
+/** The code of the CommanderError that `--version` throws. The caller prints the version, which may require git. */
+export const VERSION_REQUESTED = 'commander.version';
+
 let exitCode = 0;
 
 export function createProgram(): { readonly program: Command; readonly exitCode: () => number } {
@@ -45,9 +48,12 @@ function build(): Command {
   const program = new Command('picket');
   program
     .description(
-      'Keeps services running on a cluster: when a node dies it is fenced, then its services start elsewhere.',
+      'Manage a Picket cluster. When a node fails, Picket fences it and starts its services on another node.',
     )
-    .version(VERSION, '-V, --version')
+    .option('-V, --version', 'show the version and the commit')
+    .on('option:version', () => {
+      throw new CommanderError(0, VERSION_REQUESTED, '');
+    })
     .option(
       '--socket <path>',
       "picketd's control socket (default: $PICKET_SOCKET or /run/picket/control.sock)",
@@ -58,52 +64,32 @@ function build(): Command {
 
   declareInit(program, setExitCode);
 
-  subcommand(program, 'status', 'show nodes, services, and what the cluster waits for')
-    .option('--all', 'every node, device, service and fence, however many')
-    .option('--watch', 'draw again every second; arrows and page keys scroll, q quits')
-    .option('--check', 'one line, and exit codes for monitoring: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN')
-    .option('--timing', 'how heartbeats come, and which warntime and deadtime would fit')
+  subcommand(program, 'status', 'show nodes, services and current problems')
+    .option('--all', 'show every node, device, service and fence, even in a large cluster')
+    .option('--watch', 'refresh every second (arrow and page keys scroll, q quits)')
+    .option('--check', 'print one line for monitoring, and exit with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN')
+    .option('--timing', 'show heartbeat timing, and recommend warntime and deadtime values')
     .addHelpText('after', '\nExample:\n  picket status --watch')
     .action(async (options: StatusOptions, command: Command) => {
       const { statusCommand } = await import('./status/command.ts');
       await end(command, (client) => statusCommand(client, options));
     });
 
-  subcommand(program, 'why <name>', 'tell why a service or a node is as it is, and what to type now')
+  subcommand(program, 'why <name>', 'explain the state of a service or node, and what to do')
     .addHelpText('after', '\nExamples:\n  picket why service:web\n  picket why node2')
     .action(async (name: string, _options: unknown, command: Command) => {
       const { whyCommand } = await import('./why-command.ts');
       await end(command, (client) => whyCommand(client, name, command.opts()));
     });
 
-  subcommand(program, 'explain <service>', 'show where a service could run and why, and what it waits for')
+  subcommand(program, 'explain <service>', 'show which nodes can run a service, and why')
     .addHelpText('after', '\nExample:\n  picket explain service:web')
     .action(async (service: string, _options: unknown, command: Command) => {
       const { explainCommand } = await import('./explain-command.ts');
       await end(command, (client) => explainCommand(client, service, command.opts()));
     });
 
-  for (const [verb, summary, takesNode] of SERVICE_COMMANDS) {
-    const declared = subcommand(program, `${verb} <service>${takesNode ? ' [node]' : ''}`, summary);
-    // rgmanager's word, which the plain one stands beside.
-    if (verb === 'convalesce') declared.alias('repair');
-    if (verb === 'disable')
-      declared.option(
-        '--although-unclear',
-        "of one in failed or error: also where a node can't tell whether it runs there",
-      );
-    declared
-      .option('-q, --quiet', 'no progress lines')
-      .addHelpText('after', `\nExample:\n  picket ${verb} service:web${takesNode ? ' node2' : ''}`)
-      .action(async (service: string, ...rest: readonly unknown[]) => {
-        const command = rest.at(-1) as Command;
-        const node = takesNode ? (rest[0] as string | undefined) : undefined;
-        const { serviceCommand } = await import('./service-command.ts');
-        const wanted = node === undefined ? { verb, service } : { verb, service, node };
-        await end(command, (client) => serviceCommand(client, wanted, command.opts()));
-      });
-  }
-
+  declareServiceCommands(program);
   declareRestrict(program, end);
   declareService(program, end);
   declareNode(program, end);
@@ -115,48 +101,40 @@ function build(): Command {
   declareSimulate(program, setExitCode);
   declareWeb(program, setExitCode);
 
-  subcommand(program, 'fence <node>', 'cut a node off by its fence devices; what it runs is lost')
-    .option('--off', 'leave it powered off')
-    .option('--test', 'switch nothing: try out every device from every node')
-    .option('--reboot', 'power it on again afterwards (default)')
-    .option('-y, --yes', "don't ask")
-    .option('-q, --quiet', 'no progress lines')
+  subcommand(program, 'fence <node>', 'fence a node, or test its fence devices')
+    .option('--off', 'leave the node powered off')
+    .option('--test', 'test every fence device from every node, without fencing')
+    .option('--reboot', 'power the node on again afterward (default)')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('-q, --quiet', 'do not show progress')
     .addHelpText('after', '\nExamples:\n  picket fence node2 --off\n  picket fence node2 --test')
     .action(async (node: string, options: FenceOptions, command: Command) => {
       if (options.test === true) {
         if (options.off === true || options.reboot === true)
-          throw new CliError('--test switches nothing: give it without --off and --reboot', 2);
+          throw new CliError('--test cannot be combined with --off or --reboot', 2);
         const { fenceTestCommand } = await import('./fence-test-command.ts');
         return end(command, (client) => fenceTestCommand(client, node, command.opts()));
       }
       if (options.off === true && options.reboot === true)
-        throw new CliError('--off or --reboot, not both', 2);
+        throw new CliError('--off cannot be combined with --reboot', 2);
       const { fenceCommand } = await import('./node-commands.ts');
       await end(command, (client) =>
         fenceCommand(client, node, options.off ? 'off' : 'reboot', command.opts()),
       );
     });
 
-  subcommand(
-    program,
-    'fences [node]',
-    'show the last fences: by whom, with what, how long, and what proved it',
-  )
+  subcommand(program, 'fences [node]', 'show the history of recent fences')
     .addHelpText('after', '\nExample:\n  picket fences node2')
     .action(async (node: string | undefined, options: CommonOptions, command: Command) => {
       const { fencesCommand } = await import('./fences-command.ts');
       await end(command, (client) => fencesCommand(client, node, options));
     });
 
-  subcommand(
-    program,
-    'confirm-down <node>',
-    'confirm that a node is powered off, when no fence device can tell',
-  )
-    .option('-y, --yes', "don't ask")
+  subcommand(program, 'confirm-down <node>', 'manually confirm that a node is powered off')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option(
       '--although-power-is-on',
-      'also where its fence device reads that it has power: the device is wrong',
+      'confirm even though the fence device incorrectly reports that the power is on',
     )
     .addHelpText('after', '\nExample:\n  picket confirm-down node2')
     .action(async (node: string, _options: unknown, command: Command) => {
@@ -164,12 +142,12 @@ function build(): Command {
       await end(command, (client) => confirmDownCommand(client, node, command.opts()));
     });
 
-  subcommand(program, 'events', 'show what happened; with --json one object a line')
-    .option('-f, --follow', 'and what happens from now on')
-    .option('--after <number>', 'only events with a greater number')
+  subcommand(program, 'events', 'show the event log (with --json, one object per line)')
+    .option('-f, --follow', 'keep printing new events')
+    .option('--after <number>', 'show only events with a higher sequence number')
     .option(
       '--failover [id]',
-      'one failover, by default the last one, with times relative to its first event',
+      'show one failover (default: the most recent), with times relative to its first event',
     )
     .addHelpText('after', '\nExample:\n  picket events --follow')
     .action(async (options: EventsOptions, command: Command) => {
@@ -177,23 +155,23 @@ function build(): Command {
       await end(command, (client) => eventsCommand(client, options));
     });
 
-  subcommand(program, 'reload', "put this node's cluster.xml in force, and read the key file again")
-    .option('--no-wait', 'come back when the file is in force or refused; the services follow by themselves')
+  subcommand(program, 'reload', "apply this node's cluster.xml and reread the key file")
+    .option('--no-wait', 'return once the file is applied or rejected, without waiting for the services')
     .addHelpText('after', '\nExample:\n  picket reload')
     .action(async (_options: unknown, command: Command) => {
       const { reloadCommand } = await import('./reload-command.ts');
       await end(command, (client) => reloadCommand(client, command.opts()));
     });
 
-  subcommand(program, 'restart-daemon', 'end picketd on this node and start it again; the services go on')
+  subcommand(program, 'restart-daemon', 'restart picketd on this node while its services keep running')
     .addHelpText('after', '\nExample, after an update:\n  picket restart-daemon')
     .action(async (_options: unknown, command: Command) => {
       const { restartDaemonCommand } = await import('./restart-daemon-command.ts');
       await end(command, (client) => restartDaemonCommand(client, command.opts()));
     });
 
-  subcommand(program, 'check [file]', 'check cluster.xml; shows everything that is wrong with it')
-    .option('--all-nodes', 'have the other nodes look at their hosts, too')
+  subcommand(program, 'check [file]', 'validate a cluster.xml file')
+    .option('--all-nodes', 'also check the file against the hosts of the other nodes')
     .addHelpText('after', '\nExample:\n  picket check ./cluster.xml')
     .action(
       async (file: string | undefined, options: CommonOptions & { allNodes?: boolean }, command: Command) => {
@@ -203,18 +181,27 @@ function build(): Command {
       },
     );
 
-  const config = program.command('config').description('make and handle cluster.xml');
+  const config = program
+    .command('config')
+    .description('show, compare, apply or import cluster.xml')
+    .addHelpText('after', '\nExample:\n  picket config push ./cluster.xml');
   declareConfig(config, end);
-  subcommand(config, 'import', 'write a cluster.xml from a Heartbeat set-up')
-    .requiredOption('--ha.cf <file>', "Heartbeat's settings: nodes, links, times, STONITH devices")
-    .option('--haresources <file>', 'the services')
-    .option('--authkeys <file>', 'make a new key file beside the output in the place of this one')
-    .option('--output <file>', 'write there instead of standard output; never replaces a file')
-    .option('--name <name>', 'name of the cluster (default: what ha.cf says, or ha-cluster)')
-    .option('--address <node=ip...>', 'address of a node; NODE/LINK=IP with more than one link')
-    .option('--outlet <node=plug...>', 'outlet of a node at a power switch; NODE=SWITCH/PLUG with several')
-    .option('--systemd', 'start programs by their systemd units instead of /etc/init.d')
-    .option('--no-fencing', 'go on where no fence device switches a node off')
+  subcommand(config, 'import', 'convert a Heartbeat configuration to cluster.xml')
+    .requiredOption(
+      '--ha.cf <file>',
+      "Heartbeat's configuration file (nodes, links, timing and STONITH devices)",
+    )
+    .option('--haresources <file>', "Heartbeat's list of services")
+    .option('--authkeys <file>', 'generate a replacement for this key file, in the output directory')
+    .option('--output <file>', 'write to this file instead of standard output (never overwrites)')
+    .option('--name <name>', 'cluster name (default: from ha.cf, or ha-cluster)')
+    .option('--address <node=ip...>', 'address of a node (NODE/LINK=IP if there are several links)')
+    .option(
+      '--outlet <node=plug...>',
+      'power switch outlet of a node (NODE=SWITCH/PLUG if there are several switches)',
+    )
+    .option('--systemd', 'use systemd units instead of /etc/init.d scripts')
+    .option('--no-fencing', 'allow nodes without a fence device')
     .addHelpText(
       'after',
       '\nExample:\n  picket config import --ha.cf /etc/ha.d/ha.cf --haresources /etc/ha.d/haresources \\\n' +
@@ -225,9 +212,9 @@ function build(): Command {
       exitCode = await importCommand(options);
     });
 
-  subcommand(program, 'keygen <file>', 'make the key that all nodes of a cluster share')
+  subcommand(program, 'keygen <file>', 'generate the shared cluster key')
     .option('--force', 'replace an existing file')
-    .option('--add', 'add a key to an existing file, to change keys while the cluster runs')
+    .option('--add', 'add a key to an existing file, to rotate keys in a running cluster')
     .addHelpText('after', '\nExample:\n  picket keygen /etc/picket/authkey')
     .action(async (file: string, options: CommonOptions & { force?: boolean; add?: boolean }) => {
       const { keygenCommand } = await import('./keygen-command.ts');
@@ -238,28 +225,64 @@ function build(): Command {
 
   program
     .command('demo')
-    .summary('two nodes on this machine: one dies, the other takes over; needs no root')
+    .summary('demonstrate a failover on this machine (no root required)')
     .helpOption(false)
     .allowUnknownOption()
-    .argument('[options...]', 'see: picket demo --help')
+    .argument('[options...]', 'see picket demo --help')
+    .addHelpText('after', '\nExample:\n  picket demo --keep')
     .action(async (args: readonly string[]) => {
       const { demo } = await import('./demo.ts');
       exitCode = await demo(args);
     });
+  organizeHelp(program);
   return program;
+}
+
+function declareServiceCommands(program: Command): void {
+  for (const [verb, summary, takesNode] of SERVICE_COMMANDS) {
+    // `convalesce` is rgmanager's name, which the API uses too.
+    const name = verb === 'convalesce' ? 'repair' : verb;
+    const target = verb === 'migrate' ? ' <node>' : takesNode ? ' [node]' : '';
+    const example = `${name} ${verb === 'migrate' ? 'vm:web0' : 'service:web'}${takesNode ? ' node2' : ''}`;
+    const declared = subcommand(program, `${name} <service>${target}`, summary, example);
+    if (verb === 'convalesce') declared.alias(verb);
+    if (verb === 'enable') declared.alias('start');
+    if (verb === 'disable')
+      declared.option(
+        '--although-unclear',
+        'disable a service in state failed or error even if a node cannot determine whether it is running',
+      );
+    declared
+      .option('-q, --quiet', 'do not show progress')
+      .action(async (service: string, ...rest: readonly unknown[]) => {
+        const command = rest.at(-1) as Command;
+        const node = takesNode ? (rest[0] as string | undefined) : undefined;
+        const { serviceCommand } = await import('./service-command.ts');
+        const wanted = node === undefined ? { verb, service } : { verb, service, node };
+        await end(command, (client) => serviceCommand(client, wanted, command.opts()));
+      });
+  }
+
+  subcommand(program, 'move <service> [node]', 'migrate a guest live, or relocate any other service')
+    .option('-q, --quiet', 'do not show progress')
+    .addHelpText('after', '\nExamples:\n  picket move vm:web0 node2\n  picket move service:web')
+    .action(async (service: string, node: string | undefined, _options: unknown, command: Command) => {
+      const { moveCommand } = await import('./service-command.ts');
+      await end(command, (client) => moveCommand(client, service, node, command.opts()));
+    });
 }
 
 function setExitCode(code: number): void {
   exitCode = code;
 }
 
-/** Runs work that needs the daemon, and keeps its exit code; with --json a failure is printed as JSON, too. */
+/** Runs work that needs the daemon, and records its exit code. With --json, a failure is also printed as JSON. */
 async function end(command: Command, work: (client: ControlClient) => Promise<number>): Promise<void> {
   const options = command.optsWithGlobals<CommonOptions>();
   try {
     exitCode = await work(createControlClient(socketPath(options.socket)));
   } catch (thrown) {
-    // What stands on this host says nothing of a daemon at another socket.
+    // The state of this host cannot explain why a daemon on a different socket is down.
     const error = socketPath(options.socket) === DEFAULT_SOCKET ? await withCause(thrown) : thrown;
     if (options.json === true) {
       const kind = error instanceof ControlError ? error.kind : 'error';

@@ -1,14 +1,14 @@
-/** Prints events to standard error while an operation is in progress. Never a reason for the operation to fail. */
+/** Prints events to standard error during an operation. A failure to do so never fails the operation. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { printError } from './terminal.ts';
 
-/** Exit code that a shell reports for a program that Ctrl-C has ended. */
+/** The exit code that a shell reports after Ctrl-C. */
 const INTERRUPTED = 130;
 
-/** Runs `operation`, and shows each event that `concerns` it. Ctrl-C ends only this program: the operation goes on. */
+/** Runs `operation` and shows the related events. Ctrl-C stops only this program, not the operation. */
 export async function withProgress<T>(
   client: ControlClient,
   concerns: (event: ClusterEvent) => boolean,
@@ -25,15 +25,15 @@ export async function withProgress<T>(
       .catch(() => {})
       .finally(ready);
   });
-  const left = (): void => {
-    printError('left; what was asked for goes on: picket status');
+  const onInterrupt = (): void => {
+    printError('Interrupted. The operation continues in the background; see picket status');
     process.exit(INTERRUPTED);
   };
-  process.once('SIGINT', left);
+  process.once('SIGINT', onInterrupt);
   try {
     return await operation();
   } finally {
-    process.off('SIGINT', left);
+    process.off('SIGINT', onInterrupt);
     leaving.abort();
     await following;
   }

@@ -1,4 +1,4 @@
-/** `picket reboot NODE`: empties a node, has it rebooted, waits for its return, and says where everything is then. */
+/** `picket reboot NODE`: drains and reboots a node, waits for it to rejoin, and reports where its services run. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -17,52 +17,52 @@ import { user } from './user.ts';
 export interface RebootOptions extends OrderOptions {
   readonly wait?: boolean;
   readonly stop?: boolean;
-  /** The time as typed: `20min`. */
+  /** The duration as entered, such as `20min`. */
   readonly timeout?: string;
 }
 
 interface Place {
   readonly service: string;
-  /** Null when the service runs nowhere. */
+  /** Null if the service is not running. */
   readonly owner: string | null;
 }
 
 /** Output of `--json`. */
 interface RebootReport extends CommandResult {
-  /** Services that ran on the node before, with their owners now. */
+  /** The services that ran on the node before the reboot, with their current owners. */
   readonly services: readonly Place[];
 }
 
-/** Default deadline for all of it: servers with much memory take ten minutes to boot. */
+/** The default overall timeout. Servers with a lot of memory can take ten minutes to boot. */
 const WAIT_MS: Millis = 30 * 60_000;
-const LOOK_MS: Millis = 1_000;
+const POLL_MS: Millis = 1_000;
 
-/** Exit code 0: the node is back; with --no-wait, and on the node itself: its reboot has begun. */
+/** Returns exit code 0 once the node has rejoined, or once the reboot has begun with --no-wait or for this node. */
 export async function rebootCommand(
   client: ControlClient,
   wanted: string,
   { json = false, quiet = false, wait = true, stop = false, timeout }: RebootOptions,
 ): Promise<number> {
-  const patience = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
-  if (patience === undefined || patience === 0)
-    throw new CliError(`--timeout ${timeout}: give a time such as 90s, 20min or 1h`, 2);
+  const timeoutMs = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
+  if (timeoutMs === undefined || timeoutMs === 0)
+    throw new CliError(`invalid --timeout ${timeout}: specify a duration such as 90s, 20min or 1h`, 2);
   const clock = createClock();
-  const deadline = clock.now() + patience;
+  const deadline = clock.now() + timeoutMs;
   const before = await client.status();
   const node = findNode(before.nodes, wanted)?.name ?? wanted;
   const had = before.services.filter(({ owner }) => owner === node).map(({ id }) => id);
-  const tell = (line: string): void => (json || quiet ? undefined : printError(line));
-  const order = { verb: 'reboot', node, who: user(), stop, timeout: patience } as const;
+  const progress = (line: string): void => (json || quiet ? undefined : printError(line));
+  const request = { verb: 'reboot', node, who: user(), stop, timeout: timeoutMs } as const;
 
   const work = async (): Promise<RebootReport> => {
-    const result = await client.restrict(order);
+    const result = await client.restrict(request);
     if (result.code !== 'SUCCESS' || !wait) return { ...result, services: [] };
-    tell(result.message);
-    const looking = { client, before, node, had, left: () => deadline - clock.now() };
+    progress(result.message);
+    const context = { client, before, node, had, left: () => deadline - clock.now() };
     for (;;) {
-      const outcome = await look(looking);
+      const outcome = await poll(context);
       if (outcome !== undefined) return outcome;
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
     }
   };
   const silent = json || quiet || !wait;
@@ -74,7 +74,7 @@ export async function rebootCommand(
   return code;
 }
 
-interface Looking {
+interface PollContext {
   readonly client: ControlClient;
   readonly before: StatusDocument;
   readonly node: string;
@@ -84,26 +84,32 @@ interface Looking {
   readonly left: () => Millis;
 }
 
-/** The outcome of the reboot; undefined while it goes on. */
-async function look({ client, before, node, had, left }: Looking): Promise<RebootReport | undefined> {
+/** Returns the outcome of the reboot, or undefined while it is in progress. */
+async function poll({ client, before, node, had, left }: PollContext): Promise<RebootReport | undefined> {
   const status = await client.status().catch((error: unknown) => {
     if (error instanceof ControlError && error.kind !== 'denied') return undefined;
     throw error;
   });
   const local = before.node === node;
   if (status === undefined && local)
-    return outcome('SUCCESS', `${node} goes down; it is back in service by itself: picket status`);
+    return outcome(
+      'SUCCESS',
+      `${node} is rebooting and will rejoin automatically. Check with: picket status`,
+    );
   const now = status === undefined ? undefined : find(status, node);
   const failed = now?.reboot?.failed;
   if (typeof failed === 'string')
-    return outcome('FAIL', `${node} is not rebooted: ${failed}. To try again: picket reboot ${node}`);
+    return outcome('FAIL', `${node} could not be rebooted: ${failed}. To retry, run: picket reboot ${node}`);
   if (status !== undefined && now?.standing === 'member' && now.reboot === undefined) {
     if (now.since !== find(before, node)?.since) return back(status, now, had);
-    return outcome('FAIL', `${node} is not rebooted: that has been called off`);
+    return outcome('FAIL', `${node} did not reboot because the reboot was canceled`);
   }
   if (left() > 0) return undefined;
-  const state = now === undefined ? 'picketd here does not answer' : `${now.standing}: ${now.why}`;
-  return outcome('FAIL', `${node} is not back in time (${state}): picket status says what it waits for`);
+  const state = now === undefined ? 'the local picketd does not respond' : `${now.standing}: ${now.why}`;
+  return outcome(
+    'FAIL',
+    `${node} did not rejoin before the timeout (${state}). For details, run: picket status`,
+  );
 }
 
 function back(status: StatusDocument, node: NodeStatus, had: readonly string[]): RebootReport {
@@ -113,8 +119,8 @@ function back(status: StatusDocument, node: NodeStatus, had: readonly string[]):
     .map(({ id, owner, state }) => ({ service: id, owner: state === 'started' ? owner : null }));
   const message =
     standby === undefined
-      ? `${name} is back, and takes services again`
-      : `${name} is back, and stays in standby as before${standby.who === '' ? '' : ` (by ${standby.who})`}: picket online ${name}`;
+      ? `${name} has rejoined and can run services again`
+      : `${name} has rejoined and is still in standby${standby.who === '' ? '' : ` (requested by ${standby.who})`}. To end standby, run: picket online ${name}`;
   return { ...outcome('SUCCESS', message), services };
 }
 
@@ -128,11 +134,11 @@ function outcome(code: CommandResult['code'], message: string): RebootReport {
 
 function places(services: readonly Place[], node: string): readonly string[] {
   const lines = services.map(
-    ({ service, owner }) => `  ${service} ${owner === null ? 'is not running now' : `runs on ${owner}`}`,
+    ({ service, owner }) => `  ${service} ${owner === null ? 'is not running' : `is running on ${owner}`}`,
   );
   if (services.every(({ owner }) => owner === node)) return lines;
   return [
     ...lines,
-    `  What auto_failback covers comes back by itself; for the rest: picket migrate|relocate SERVICE ${node}`,
+    `  Services with auto_failback move back automatically. To move the others, run: picket move SERVICE ${node}`,
   ];
 }

@@ -1,4 +1,4 @@
-/** `picket reload`: picketd reads cluster.xml again; if it has errors, they are shown and nothing changes. */
+/** `picket reload`: makes picketd reread cluster.xml. If the file has errors, they are shown and nothing changes. */
 import type { ControlClient } from '#src/api/client.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';

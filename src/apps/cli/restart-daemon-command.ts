@@ -1,4 +1,4 @@
-/** `picket restart-daemon`: picketd ends and starts again, its services go on; the other nodes wait for it. */
+/** `picket restart-daemon`: restarts picketd while its services keep running and the other nodes wait for it. */
 import type { ControlClient } from '#src/api/client.ts';
 import { print } from './terminal.ts';
 

@@ -18,12 +18,12 @@ export function declareRestrict(program: Command, end: End): void {
   subcommand(
     program,
     'standby <node>',
-    'move everything away from a node and place nothing there, until online',
+    'move all services off a node and keep them off',
     'standby node2 --wait',
   )
-    .option('-w, --wait', 'come back when all that can move has moved')
-    .option('--stop', 'stop what no other node can take')
-    .option('-q, --quiet', 'no progress lines')
+    .option('-w, --wait', 'wait until all services that can move have moved')
+    .option('--stop', 'stop services that no other node can run')
+    .option('-q, --quiet', 'do not show progress')
     .action((node: string, options: StandbyOptions, command: Command) =>
       end(command, (client) => standby(client, node, options)),
     );
@@ -31,13 +31,13 @@ export function declareRestrict(program: Command, end: End): void {
   subcommand(
     program,
     'reboot <node>',
-    'move everything away from a node, reboot it, and take it back when it has booted',
+    'move all services off a node, reboot it, and wait for it to rejoin',
     'reboot node2',
   )
-    .option('--no-wait', 'come back at once; the rest goes on by itself')
-    .option('--stop', 'stop what no other node can take; without it nothing is rebooted then')
-    .option('--timeout <time>', 'how long all of it may take, such as 45min (default: 30min)')
-    .option('-q, --quiet', 'no progress lines')
+    .option('--no-wait', 'return immediately while the reboot continues')
+    .option('--stop', 'stop services that no other node can run (otherwise they prevent the reboot)')
+    .option('--timeout <time>', 'time limit for the whole operation, such as 45min (default: 30min)')
+    .option('-q, --quiet', 'do not show progress')
     .action(async (node: string, options: RebootOptions, command: Command) => {
       const { rebootCommand } = await import('./reboot-command.ts');
       await end(command, (client) => rebootCommand(client, node, options));
@@ -46,38 +46,35 @@ export function declareRestrict(program: Command, end: End): void {
   subcommand(
     program,
     'online <node>',
-    'end standby; let in a node that stays out after too many fences',
+    'end standby, or admit a node that was fenced too often',
     'online node2',
-  ).action(async (node: string, options: OrderOptions, command: Command) => {
-    await end(command, async (client) => {
-      const named = await nodeAsNamed(client, node);
-      return say(client, { verb: 'online', node: named }, named, options);
+  )
+    .alias('unstandby')
+    .action(async (node: string, options: OrderOptions, command: Command) => {
+      await end(command, async (client) => {
+        const named = await nodeAsNamed(client, node);
+        return sendDirective(client, { verb: 'online', node: named }, named, options);
+      });
     });
-  });
 
   for (const [verb, summary] of [
-    ['lock', 'start nothing until unlock; stops, checks and restarts in place go on'],
-    ['unlock', 'end lock; what waits is started'],
+    ['lock', 'prevent services from starting until unlock'],
+    ['unlock', 'end the lock and start the waiting services'],
   ] as const) {
     subcommand(program, verb, summary, verb).action((options: OrderOptions, command: Command) =>
-      end(command, (client) => say(client, { verb }, 'cluster', options)),
+      end(command, (client) => sendDirective(client, { verb }, 'cluster', options)),
     );
   }
 
-  subcommand(
-    program,
-    'maintenance',
-    'leave all services alone (on), or look after them again (off)',
-    'maintenance on',
-  )
+  subcommand(program, 'maintenance', 'stop (on) or resume (off) managing all services', 'maintenance on')
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action(async (state: 'on' | 'off', options: OrderOptions, command: Command) => {
       const verb = state === 'on' ? 'maintenance-on' : 'maintenance-off';
-      await end(command, (client) => say(client, { verb }, 'cluster', options));
+      await end(command, (client) => sendDirective(client, { verb }, 'cluster', options));
     });
 }
 
-async function say(
+async function sendDirective(
   client: ControlClient,
   command: RestrictCommand,
   subject: string,
@@ -92,11 +89,11 @@ async function standby(
   { json, quiet, wait = false, stop = false }: StandbyOptions,
 ): Promise<number> {
   const node = await nodeAsNamed(client, wanted);
-  const order = (): ReturnType<ControlClient['restrict']> =>
+  const request = (): ReturnType<ControlClient['restrict']> =>
     client.restrict({ verb: 'standby', node, who: user(), wait, stop });
   const silent = json === true || quiet === true || !wait;
   const result = silent
-    ? await order()
-    : await withProgress(client, ({ service, node: at }) => service !== undefined || at === node, order);
+    ? await request()
+    : await withProgress(client, ({ service, node: at }) => service !== undefined || at === node, request);
   return report(result, node, 'standby', json === true);
 }

@@ -1,4 +1,4 @@
-/** clusvcadm's text and exit code for each result, as in rgmanager (its spelling, too). */
+/** clusvcadm's message and exit code for each result, as in rgmanager, including its misspellings. */
 import type { ResultCode } from '#src/api/types/result-code.ts';
 
 export interface ResultText {
@@ -41,7 +41,7 @@ export function resultText(code: ResultCode): ResultText {
     case 'PERM':
       return { text: 'Permissing denied', exit: 238 };
     default:
-      // A newer daemon may know more than this program.
+      // A newer daemon may return additional codes.
       return { text: 'Unknown', exit: 255 };
   }
 }

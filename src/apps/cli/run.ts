@@ -1,9 +1,9 @@
-/** Runs every command, and turns what it throws into one line and an exit code, never a stack trace unasked. */
+/** Runs a command and converts exceptions to a message and an exit code. Stack traces are shown only on request. */
 import { ControlError } from '#src/api/client-error.ts';
 import { errorMessage, HostError } from '#src/host/ports.ts';
 import { printError } from './terminal.ts';
 
-/** An error that the user can mend: shown as it is. `exitCode`: 1 failed, 2 wrong usage. */
+/** An error that the user can fix, shown unchanged. `exitCode` is 1 for a failure and 2 for a usage error. */
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: number;
@@ -17,8 +17,8 @@ export class CliError extends Error {
 }
 
 /**
- * Runs a command to its exit code. What it throws becomes one line on standard error, prefixed with `name`; with
- * PICKET_DEBUG=1 the stack follows. A reader that leaves early (`| head`) ends it quietly.
+ * Runs a command and sets the exit code. An exception is printed to standard error, prefixed with `name`, and with its
+ * stack if PICKET_DEBUG=1. If standard output is closed early, as by `| head`, the program exits silently.
  */
 export async function run(name: string, command: () => Promise<number>): Promise<void> {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
@@ -32,10 +32,10 @@ export async function run(name: string, command: () => Promise<number>): Promise
   }
 }
 
-/** The error in one line for the user. */
+/** Formats an error as one line for the user. */
 export function explain(error: unknown): string {
   if (error instanceof CliError || error instanceof ControlError || error instanceof HostError)
     return error.message;
   const text = errorMessage(error);
-  return `a mistake in this program: ${text.split('\n')[0]} (PICKET_DEBUG=1 shows where)`;
+  return `internal error: ${text.split('\n')[0]} (set PICKET_DEBUG=1 for a stack trace)`;
 }

@@ -1,4 +1,4 @@
-/** `picket enable|disable|stop|restart|relocate|migrate|convalesce|freeze|thaw`: one command for one service. */
+/** `picket enable|disable|stop|restart|move|relocate|migrate|repair|freeze|thaw`: commands for a single service. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
@@ -14,29 +14,53 @@ export interface OrderOptions {
   readonly quiet?: boolean;
 }
 
-/** Exit code 0 when the service is as wanted now (also: it ran already), else 1. */
+/** Migrates a guest and relocates any other service. It never falls back to stopping a guest. */
+export async function moveCommand(
+  client: ControlClient,
+  name: string,
+  node: string | undefined,
+  options: OrderOptions,
+): Promise<number> {
+  const { services, view } = await client.status();
+  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+  const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
+  const service = found?.id ?? ids[0] ?? name;
+  const verb = service.startsWith('vm:') ? 'migrate' : 'relocate';
+  if (node !== undefined) return serviceCommand(client, { verb, service, node }, options);
+  if (verb === 'relocate' || found === undefined) return serviceCommand(client, { verb, service }, options);
+  const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);
+  if (target === undefined) throw new CliError(`cannot move ${service}: no other node is online`);
+  if (others.length > 0) throw new CliError(`specify the target node: picket move ${service} NODE`, 2);
+  return serviceCommand(client, { verb, service, node: target }, options);
+}
+
+/** Returns exit code 0 if the service is in the requested state, even if it already was, and 1 otherwise. */
 export async function serviceCommand(
   client: ControlClient,
   command: ServiceCommand,
   { json, quiet, althoughUnclear }: OrderOptions & { readonly althoughUnclear?: boolean },
 ): Promise<number> {
-  const word = althoughUnclear === true ? { althoughUnclear } : {};
+  const override = althoughUnclear === true ? { althoughUnclear } : {};
   const place = command.node === undefined ? {} : { node: await nodeAsNamed(client, command.node) };
-  const give = (service: string): Promise<CommandResult> =>
-    order(client, { ...command, ...place, ...word, service, who: user() }, json === true || quiet === true);
+  const request = (service: string): Promise<CommandResult> =>
+    execute(
+      client,
+      { ...command, ...place, ...override, service, who: user() },
+      json === true || quiet === true,
+    );
   const { service: name, verb } = command;
   const id = name.includes(':') ? name : `service:${name}`;
-  const result = await give(id);
-  // A name alone means a guest where no service has it.
-  const ofGuest = result.code === 'NOSERVICE' && id !== name ? await give(`vm:${name}`) : result;
+  const result = await request(id);
+  // A name without a prefix refers to a guest if no service has that name.
+  const ofGuest = result.code === 'NOSERVICE' && id !== name ? await request(`vm:${name}`) : result;
   const isGuest = ofGuest !== result && ofGuest.code !== 'NOSERVICE';
   return report(isGuest ? ofGuest : result, isGuest ? `vm:${name}` : id, verb, json === true);
 }
 
-function order(client: ControlClient, command: ServiceCommand, isSilent: boolean): Promise<CommandResult> {
+function execute(client: ControlClient, command: ServiceCommand, isSilent: boolean): Promise<CommandResult> {
   let hasMoved = false;
   const concerns = ({ service, name }: ClusterEvent): boolean => {
-    // What the guest has left behind is cleaned up after that, and reads as if it were stopped.
+    // After a migration, the cleanup on the source is hidden because it reads as if the guest had stopped.
     if (service !== command.service || hasMoved) return false;
     hasMoved = command.verb === 'migrate' && name === 'service.started';
     return true;
@@ -45,7 +69,7 @@ function order(client: ControlClient, command: ServiceCommand, isSilent: boolean
   return isSilent ? send() : withProgress(client, concerns, send);
 }
 
-/** Prints the result; throws CliError for a failure that is to be told as text. */
+/** Prints the result. Without `json`, a failure is thrown as a CliError. */
 export function report(result: CommandResult, subject: string, verb: string, json: boolean): number {
   const good = isGood(result);
   if (json) {
@@ -58,14 +82,14 @@ export function report(result: CommandResult, subject: string, verb: string, jso
   return 0;
 }
 
-/** Whether the subject is as it was wanted: what runs already needs no start. */
+/** Starting a service that is already running is treated as success. */
 export function isGood({ code }: Pick<CommandResult, 'code'>): boolean {
   return code === 'SUCCESS' || code === 'RUN';
 }
 
-/** What came of a command, in one line that names its subject. */
+/** The result of a command, in one line that names its subject. */
 export function resultLine(result: CommandResult, subject: string, verb: string): string {
   const { code, message } = result;
-  const said = message === '' ? `${verb}: ${isGood(result) ? 'done' : 'failed'} (${code})` : message;
-  return said.startsWith(subject) || code === 'NOSERVICE' ? said : `${subject}: ${said}`;
+  const line = message === '' ? `${verb}: ${isGood(result) ? 'done' : 'failed'} (${code})` : message;
+  return line.startsWith(subject) || code === 'NOSERVICE' ? line : `${subject}: ${line}`;
 }

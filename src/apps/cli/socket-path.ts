@@ -1,4 +1,4 @@
-/** Path of picketd's socket: --socket, else PICKET_SOCKET, else the usual place. */
+/** The path of picketd's socket, from --socket, PICKET_SOCKET or the default, in that order. */
 import { DEFAULT_SOCKET } from '#src/api/client.ts';
 
 export function socketPath(option?: string): string {

@@ -1,10 +1,10 @@
-/** The two output streams: their width, colours only where a person reads them, and a reader that goes away early. */
+/** Writes to standard output and standard error, with the terminal's width and colors. */
 
 import { styleText } from 'node:util';
 import { harmless } from '#src/config/harmless.ts';
 import type { Paint, Palette } from '#src/views/columns.ts';
 
-/** Colours for standard output: none when it is no terminal or NO_COLOR is set. */
+/** Colors are disabled if standard output is not a terminal or NO_COLOR is set. */
 export function palette(): Palette {
   const paint =
     (format: Parameters<typeof styleText>[0]): Paint =>
@@ -19,7 +19,7 @@ export function palette(): Palette {
   };
 }
 
-/** Columns to wrap at: the terminal's, else what COLUMNS says, else no limit. */
+/** The width for wrapping: the terminal's width, or COLUMNS, or unlimited. */
 export function width(): number {
   const columns = process.stdout.isTTY ? process.stdout.columns : Number(process.env['COLUMNS']);
   return Number.isInteger(columns) && columns > 0 ? columns : Number.POSITIVE_INFINITY;
@@ -29,12 +29,12 @@ export function print(text: string): void {
   write(`${text}\n`);
 }
 
-/** Prints without a line end. Control characters from agents, names and the like are escaped: see harmless. */
+/** Prints without a newline. Control characters, which may come from agents or names, are escaped. */
 export function write(text: string): void {
   process.stdout.write(harmless(text));
 }
 
-/** Prints the text of a file, unchanged except on a terminal: control characters in it would act only there. */
+/** Prints a file's content. It is escaped only on a terminal, where control characters would take effect. */
 export function printFile(text: string): void {
   if (process.stdout.isTTY) write(text);
   else process.stdout.write(text);

@@ -1,4 +1,4 @@
-/** Declares `picket test` and its subcommands; their code is loaded when they are called. */
+/** Declares `picket test` and its subcommands, whose code is loaded on demand. */
 import { Argument, type Command } from 'commander';
 import { createControlClient } from '#src/api/client.ts';
 import { CliError, explain } from './run.ts';
@@ -9,20 +9,21 @@ import type { TestRunOptions } from './test-run.ts';
 
 const OPERATIONS: readonly TestOperation[] = ['start', 'stop', 'status'];
 const SUMMARIES: Readonly<Record<TestOperation, string>> = {
-  start: 'really start the resources of a service here, in order, without picketd',
-  stop: 'really stop the resources of a service here, in order, without picketd',
-  status: 'look at the resources of a service here; exit code 0 when all run',
+  start: "start a service's resources on this host, in order, without picketd",
+  stop: "stop a service's resources on this host, in order, without picketd",
+  status: "check a service's resources on this host, and exit with 0 if all are running",
 };
 
-/** `ended` gets the exit code. */
+/** `ended` receives the exit code. */
 export function declareTest(program: Command, ended: (code: number) => void): void {
   const test = program
     .command('test')
-    .description('try the services of a file: in which order, what a change does, or for real');
+    .description("preview or run a service's operations without picketd")
+    .addHelpText('after', '\nExample:\n  picket test noop start ./cluster.xml service:web');
 
   test
     .command('noop')
-    .description('print what starting or stopping a service would do, and touch nothing')
+    .description('show what starting or stopping a service would do, without doing it')
     .addArgument(new Argument('<operation>').choices(OPERATIONS))
     .argument('<file>')
     .argument('<service>')
@@ -30,17 +31,17 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
     .addHelpText('after', '\nExample:\n  picket test noop start ./cluster.xml service:web')
     .action(async (op: TestOperation, file: string, service: string, options: { json?: boolean }) => {
       const { testNoop } = await import('./test-noop.ts');
-      ended(await told(options, () => testNoop(op, file, service, options)));
+      ended(await withJsonErrors(options, () => testNoop(op, file, service, options)));
     });
 
   test
     .command('delta <old> <new>')
-    .description('print what a change of the file would stop and start, and touch nothing')
+    .description('show what changing from one file to another would stop and start')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket test delta /etc/picket/cluster.xml ./cluster.xml')
     .action(async (before: string, after: string, options: { json?: boolean }) => {
       const { testDelta } = await import('./test-delta.ts');
-      ended(await told(options, () => testDelta(before, after, options)));
+      ended(await withJsonErrors(options, () => testDelta(before, after, options)));
     });
 
   for (const op of OPERATIONS) {
@@ -49,11 +50,11 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
       .usage('[options] [file] <service>')
       .description(SUMMARIES[op])
       .option('--json', 'print JSON')
-      .option('--run <folder>', 'where agents keep their state (default /run/picket)')
-      .option('--node <name>', "this node's name for the agents (default: the host's)")
+      .option('--run <directory>', 'runtime directory of the agents (default: /run/picket)')
+      .option('--node <name>', 'node name to pass to the agents (default: the host name)')
       .addHelpText(
         'after',
-        `\nWithout a file: by the cluster.xml that is in force.\n\nExample:\n  picket test ${op} ./cluster.xml service:web`,
+        `\nIf no file is specified, the active cluster.xml is used.\n\nExample:\n  picket test ${op} ./cluster.xml service:web`,
       )
       .action(
         async (
@@ -64,20 +65,23 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
         ) => {
           const [file, service] = second === undefined ? [undefined, first] : [first, second];
           if (service === undefined)
-            throw new CliError(`name a service: picket test ${op} [FILE] SERVICE`, 2);
+            throw new CliError(`specify a service: picket test ${op} [FILE] SERVICE`, 2);
           const { testRun } = await import('./test-run.ts');
           const { socket } = command.optsWithGlobals<{ readonly socket?: string }>();
           if (options.run !== undefined && !options.run.startsWith('/'))
-            throw new CliError('--run takes an absolute path', 2);
+            throw new CliError('--run requires an absolute path', 2);
           const client = createControlClient(socketPath(socket));
-          ended(await told(options, () => testRun(op, file, service, { ...options, client })));
+          ended(await withJsonErrors(options, () => testRun(op, file, service, { ...options, client })));
         },
       );
   }
 }
 
-/** Runs the work; with --json a failure is printed as JSON, too. */
-async function told({ json }: { readonly json?: boolean }, work: () => Promise<number>): Promise<number> {
+/** Runs `work`. With --json, a failure is also printed as JSON. */
+async function withJsonErrors(
+  { json }: { readonly json?: boolean },
+  work: () => Promise<number>,
+): Promise<number> {
   try {
     return await work();
   } catch (error) {

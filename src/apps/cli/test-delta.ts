@@ -1,4 +1,4 @@
-/** `picket test delta`: what a change of configuration would stop and start; nothing is touched. */
+/** `picket test delta`: shows what a configuration change would stop and start, without applying it. */
 import { agents } from '#src/agents/registry.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -7,7 +7,7 @@ import { createFiles } from '#src/host/files.ts';
 import { print } from './terminal.ts';
 import { readTestFile } from './test-file.ts';
 
-/** Exit code 0 also when something would change. Shows names, never values: they may be secrets. */
+/** Returns exit code 0 even if there are changes. Attribute values are never shown, because they may be secrets. */
 export async function testDelta(
   before: string,
   after: string,
@@ -37,7 +37,7 @@ function changes(delta: ServiceDelta): readonly string[] {
   const { service, change, stop, start, changed, settings } = delta;
   if (change !== 'changed') return [`${service}: ${change}`];
   const again = new Set(start.map(({ id }) => id));
-  const told = new Set([
+  const listed = new Set([
     ...changed.map(({ resource }) => resource),
     ...delta.removed,
     ...delta.added,
@@ -50,13 +50,13 @@ function changes(delta: ServiceDelta): readonly string[] {
     ...delta.added.map((id) => `${service}, ${id}: added`),
     ...delta.moved.map((id) => `${service}, ${id}: moved under another parent`),
     ...stop
-      .filter(({ id }) => again.has(id) && !told.has(id))
-      .map(({ id }) => `${service}, ${id}: restarted, because what it stands on is`),
+      .filter(({ id }) => again.has(id) && !listed.has(id))
+      .map(({ id }) => `${service}, ${id}: restarted because a resource it depends on is restarted`),
   ];
 }
 
 function downPhase({ service, change, stop, leftAlone }: ServiceDelta): readonly string[] {
-  if (leftAlone) return [`[no-op] ${service} was removed; it is left as it is, running or not`];
+  if (leftAlone) return [`[no-op] ${service} was removed; it is not stopped if it is running`];
   const lines = operations('stop', stop);
   if (change === 'removed') return [`[kill] ${service}`, ...lines, ...itself('stop', service)];
   return lines.length === 0 ? [] : [`Node ${service} - CONDSTOP`, ...lines];
@@ -69,7 +69,7 @@ function upPhase({ service, change, start, reconfigure, settings }: ServiceDelta
   return lines.length + own.length === 0 ? [] : [`Node ${service} - CONDSTART`, ...own, ...lines];
 }
 
-/** The operation on the service itself; none for a guest, which is its own resource. */
+/** The operation on the service itself. A guest has none, because it is its own resource. */
 function itself(op: string, service: string): readonly string[] {
   return service.startsWith('vm:') ? [] : [`[${op}] ${service}`];
 }

@@ -1,4 +1,4 @@
-/** Reads a file for `picket test`, as far as it can be read, and finds the wanted service in it. */
+/** Reads the services of a file for `picket test`, tolerating errors where possible. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -13,21 +13,22 @@ import { CliError } from './run.ts';
 import { printError } from './terminal.ts';
 
 /**
- * Errors are printed to standard error; warnings are for `picket check`. Throws CliError when there is nothing to go
- * on with: no such file, no XML, no `<cluster>`; with `strict` for any error.
+ * Prints errors to standard error, and leaves warnings to `picket check`. Throws CliError if the file is missing, is
+ * not XML or has no `<cluster>`. With `strict`, any error is fatal.
  */
 export async function readTestFile(files: Files, path: string, strict = false): Promise<ServicesOfFile> {
   const found = loadServices(await readConfig(files, path), path, agents);
   const errors = found.problems.filter(({ severity }) => severity === 'error');
   for (const line of formatProblems(errors)) printError(oneLine(line));
-  if (!found.complete) throw new CliError(`${path} can't be read`);
-  if (strict && errors.length > 0) throw new CliError(`nothing was done: ${path} has errors (see above)`);
+  if (!found.complete) throw new CliError(`cannot parse ${path}`);
+  if (strict && errors.length > 0)
+    throw new CliError(`nothing was done because ${path} has errors (see above)`);
   return found;
 }
 
 /**
- * Finds a service by its id, `service:web`, or `web` for short. One with `instances="all"` is that of the node `here`,
- * else the first. Throws CliError that says what there is.
+ * Finds a service by its ID, such as `service:web` or just `web`. With `instances="all"`, it returns the instance for
+ * the node `here`, or else the first one. Throws a CliError with suggestions if the service does not exist.
  */
 export function findService(
   { services }: ServicesOfFile,
@@ -44,13 +45,13 @@ export function findService(
   if (found !== undefined) return found;
   const near = serviceNear(id, services);
   const ids = services.map((service) => service.id);
-  const others = ids.length === 0 ? 'it has no services at all' : suggestion(id, ids);
+  const others = ids.length === 0 ? 'the file defines no services' : suggestion(id, ids);
   throw new CliError(`${path} has no ${id} (${near === undefined ? others : `did you mean "${near}"?`})`);
 }
 
 /**
- * The daemon's own copy of the version by which that service was started: this host's cluster.xml may be somebody's draft, and a
- * service that could not be stopped has not followed a change.
+ * Returns the path of the daemon's copy of the version that the service was started with. This host's cluster.xml may
+ * be a draft, and a service that failed to stop still uses the previous version.
  */
 export async function fileInForce(
   client: Pick<ControlClient, 'config'>,
@@ -59,7 +60,7 @@ export async function fileInForce(
 ): Promise<string> {
   const { stored, changing, version } = await client.config.show();
   if (stored === undefined)
-    throw new CliError('this picketd does not say where it keeps cluster.xml: name a file');
+    throw new CliError('this picketd does not report where it stores cluster.xml. Specify a file');
   const id = serviceId(wanted);
   if (!changing.includes(id)) return stored;
   const before = (await client.config.history()).find((one) => one.version < version);

@@ -1,4 +1,4 @@
-/** `picket test noop`: what starting or stopping a service would do, one line an operation; nothing is touched. */
+/** `picket test noop`: prints the operations that would start or stop a service, without running them. */
 
 import { oneLine } from '#src/config/harmless.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -9,7 +9,7 @@ import { findService, readTestFile } from './test-file.ts';
 
 export type TestOperation = 'start' | 'stop' | 'status';
 
-/** Exit code 0 when the service is in the file, whatever else the file lacks: judging is for `picket check`. */
+/** Returns exit code 0 if the file defines the service. Other problems are left to `picket check`. */
 export async function testNoop(
   op: TestOperation,
   path: string,
@@ -24,7 +24,7 @@ export async function testNoop(
   return 0;
 }
 
-/** Ids in order: a service before its resources, at a stop after them; a guest is its own resource. */
+/** IDs in order. A service precedes its resources, except in a stop. A guest is its own resource. */
 export function operationsOf(op: TestOperation, service: ServiceConfig): readonly string[] {
   const around = service.kind === 'vm' ? [] : [service.id];
   const ids = (op === 'stop' ? stopOrder(service) : startOrder(service)).map(({ id }) => id);

@@ -1,6 +1,6 @@
 /**
- * `picket test start|stop|status`: really runs the operation, on this host and by its agents, without any daemon. For
- * trying a service before the cluster gets it, and for cleaning up by hand.
+ * `picket test start|stop|status`: runs the resource agents on this host, without a daemon. It is used to test a
+ * service before adding it to the cluster, and for manual cleanup.
  */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
@@ -26,15 +26,15 @@ import type { TestOperation } from './test-noop.ts';
 
 export interface TestRunOptions {
   readonly json?: boolean;
-  /** Folder where agents keep their state: the daemon's, so that it finds what was started here. */
+  /** The agents' runtime directory. It defaults to the daemon's, so that the daemon finds what was started here. */
   readonly run?: string;
-  /** Name of this node for the agents. */
+  /** The node name to pass to the agents. */
   readonly node?: string;
 }
 
 export const RUN_FOLDER = '/run/picket';
 
-/** Without a file by the version in force. Exit code 0 when it is as wanted now (for status: everything runs), else 1. */
+/** Defaults to the active version. Returns exit code 0 on success, which for `status` means that everything runs. */
 export async function testRun(
   op: TestOperation,
   given: string | undefined,
@@ -46,9 +46,11 @@ export async function testRun(
   const file = await readTestFile(files, path, true);
   const node = options.node ?? (await thisNode(files, file.nodes));
   const service = findService(file, wanted, path, node);
-  if (op !== 'status') await refuseBesideDaemon(options.client, service, op);
+  if (op !== 'status') await refuseIfManaged(options.client, service, op);
   if (op === 'start' && file.nodes.length > 1)
-    printError(`warning: no daemon guards this: make sure that no other node runs ${service.id}`);
+    printError(
+      `warning: picketd does not supervise this start. Verify that ${service.id} is not running on another node`,
+    );
   const bench = createBench({
     nodeName: node,
     clusterName: file.cluster,
@@ -59,10 +61,10 @@ export async function testRun(
 }
 
 /**
- * Refuses a service that the daemon here knows: it would undo the change, or start the service on another node. But for the stop of
- * one that waits for a person to stop it.
+ * Refuses a service that the local daemon manages, because the daemon would undo the change or start the service on
+ * another node. The exception is stopping a service that is waiting for manual cleanup.
  */
-async function refuseBesideDaemon(
+async function refuseIfManaged(
   client: ControlClient,
   { id, instanceOf }: ServiceConfig,
   op: 'start' | 'stop',
@@ -70,14 +72,14 @@ async function refuseBesideDaemon(
   const status = await client.status().catch((error: unknown) => {
     if (error instanceof ControlError && error.kind === 'no-daemon') return undefined;
     const reason = errorMessage(error);
-    throw new CliError(`nothing was done, since picketd may be in charge of ${id}: ${reason}`);
+    throw new CliError(`nothing was done because picketd may be managing ${id}: ${reason}`);
   });
   const known = status?.services.find((service) => service.id === id || service.id === instanceOf);
   if (known === undefined) return;
   if (op === 'stop' && (known.state === 'failed' || known.state === 'error')) return;
   const where = known.owner === null ? known.state : `${known.state} on ${known.owner}`;
   throw new CliError(
-    `nothing was done: picketd on this node is in charge of ${id} (${where}). Use picket enable or disable ${id}`,
+    `nothing was done because picketd on this node manages ${id} (${where}). Use picket enable or disable ${id}`,
   );
 }
 
@@ -121,35 +123,35 @@ function createBench(options: {
       else {
         const reason = cancel.aborted ? 'interrupted' : result.reason;
         throw new CliError(
-          `${reason}; ${op === 'start' ? 'what was started is still up' : 'it may still run'}`,
+          `${reason}; ${op === 'start' ? 'the resources that were started are still running' : 'the service may still be running'}`,
         );
       }
       return result.ok ? 0 : 1;
     },
     status: async (service) => {
       const cancel = interruptible();
-      const looks: (Awaited<ReturnType<typeof lookAt>> & { readonly resource: string })[] = [];
+      const probes: (Awaited<ReturnType<typeof lookAt>> & { readonly resource: string })[] = [];
       for (const resource of startOrder(service)) {
-        const look = await lookAt(deps, service.id, resource, cancel, { probe: true });
-        looks.push({ ...look, resource: resource.id });
-        const reason = look.reason === '' ? '' : ` (${look.reason})`;
-        if (!json) print(oneLine(`[status] ${resource.id}: ${look.status.replace('-', ' ')}${reason}`));
+        const probed = await lookAt(deps, service.id, resource, cancel, { probe: true });
+        probes.push({ ...probed, resource: resource.id });
+        const reason = probed.reason === '' ? '' : ` (${probed.reason})`;
+        if (!json) print(oneLine(`[status] ${resource.id}: ${probed.status.replace('-', ' ')}${reason}`));
       }
-      const ok = looks.every(({ status }) => status === 'running' || status === 'degraded');
-      if (json) print(JSON.stringify({ ok, service: service.id, op: 'status', resources: looks }));
+      const ok = probes.every(({ status }) => status === 'running' || status === 'degraded');
+      if (json) print(JSON.stringify({ ok, service: service.id, op: 'status', resources: probes }));
       return ok ? 0 : 1;
     },
   };
 }
 
-/** Ctrl-C ends the agent that runs, and with it the operation. */
+/** Ctrl-C terminates the running agent and aborts the operation. */
 function interruptible(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => controller.abort());
   return controller.signal;
 }
 
-/** This node's name as in the file: the host's name, with or without its domain. */
+/** The node name in the file that matches the host name, with or without its domain. */
 async function thisNode(files: Files, nodes: readonly string[]): Promise<string> {
   const host = await readHostname(files);
   const named = findNode(

@@ -1,4 +1,4 @@
-/** The user at the keyboard, as far as the environment tells; also behind sudo. */
+/** The name of the invoking user according to the environment, even under sudo. */
 export function user(): string {
   const { SUDO_USER, USER, LOGNAME } = process.env;
   const uid = process.getuid?.() ?? 0;

@@ -1,11 +1,11 @@
-/** `picket why SERVICE|NODE`: how it is and why, what to type now, and what was known. */
+/** `picket why SERVICE|NODE`: shows the state, its cause, the suggested commands and the history. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import { createClock } from '#src/host/clock.ts';
 import { whyText } from '#src/views/why.ts';
 import { palette, print, width } from './terminal.ts';
 
-/** Exit code 0; rejects with ControlError when nothing has that name. */
+/** Rejects with ControlError if no service or node has that name. */
 export async function whyCommand(
   client: Pick<ControlClient, 'why'>,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * Reads the text of a cluster.xml without delaying heartbeats, which the daemon's thread has to send meanwhile: a file
- * with hundreds of services is read in a thread of its own, which ends afterwards.
+ * Parses cluster.xml without delaying the heartbeats that the main thread sends. A file with hundreds of services is
+ * parsed in a temporary worker thread.
  */
 import { Worker } from 'node:worker_threads';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
@@ -9,14 +9,14 @@ import { errorMessage } from '#src/host/ports.ts';
 import { type ForHost, type HostText, questionsFor } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';
 
-/** Longest text that the daemon's own thread reads, within some ten milliseconds. */
+/** The maximum length that the main thread parses, which takes a few tens of milliseconds. */
 const SHORT = 64 * 1024;
 
 export function parse(text: string, name: string): Promise<ReadFile> {
   return read({ text, name });
 }
 
-/** See ConfigurationSource; `isNew`: the text is to come into force. */
+/** See ConfigurationSource. `isNew` means that the text is about to be applied. */
 export function complete(
   text: string,
   name: string,
@@ -38,17 +38,17 @@ async function read(task: ConfigText): Promise<ReadFile> {
   if (task.text.length <= SHORT) return readConfig(task);
   const found = await inThread<ReadFile>(task);
   if (typeof found !== 'string') return found;
-  return { configuration: undefined, problems: [`${task.name}: it can't be read: ${found}`] };
+  return { configuration: undefined, problems: [`${task.name}: cannot parse the file: ${found}`] };
 }
 
-/** Runs a task in a thread. Returns its result, or the reason why there is none. */
+/** Runs a task in a worker thread. Returns its result, or an error message. */
 async function inThread<Found extends object>(task: ConfigText | HostText): Promise<Found | string> {
   const thread = new Worker(programFile('daemon/config-thread'), { workerData: task });
   try {
     return await new Promise<Found>((resolve, reject) => {
       thread.on('message', resolve);
       thread.on('error', reject);
-      thread.on('exit', () => reject(new Error('its thread has ended')));
+      thread.on('exit', () => reject(new Error('the worker thread exited')));
     });
   } catch (error) {
     return errorMessage(error);

@@ -1,4 +1,4 @@
-/** Sources of the daemon's configuration: cluster.xml, the version last in force here, and the versions kept. */
+/** The daemon's configuration sources: cluster.xml, the last active version, and the stored history. */
 
 import { type ConfigStore, createConfigStore } from '#src/cluster/base/config-store.ts';
 import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
@@ -15,13 +15,13 @@ import { SettingsError } from './settings.ts';
 
 const OLD_CONFIG = '/etc/cluster/cluster.conf';
 export const DEFAULT_CONFIG = '/etc/picket/cluster.xml';
-/** Mode of a new file: for its owner and group, since it may hold passwords. */
+/** A new file is readable only by its owner and group, because it may contain passwords. */
 const NEW_MODE = 0o640;
 
 /**
- * `path` is the file, `folder` keeps the versions. A version that was in force goes before a newer file, which has to
- * be pushed first. Throws SettingsError when there is no configuration to begin with, LaterFormatError when a later
- * version of Picket has written what is stored.
+ * `path` is the file, and `folder` stores the versions. The last active version takes precedence over a newer file,
+ * which must be pushed first. Throws SettingsError if there is no usable configuration, and LaterFormatError if the
+ * stored data was written by a newer version of Picket.
  */
 export async function openConfiguration(
   files: Files,
@@ -32,7 +32,7 @@ export async function openConfiguration(
 ): Promise<ConfigurationSource> {
   const store = createConfigStore(files, folder, log);
   await store.open();
-  const inForce = await kept(store.get, configRecord(toLedger(records))?.digest);
+  const inForce = await storedVersion(store.get, configRecord(toLedger(records))?.digest);
   const file = await readFile(files, path, inForce?.text);
   const first = inForce ?? file.configuration;
   if (first === undefined) throw new SettingsError(file.problems);
@@ -52,7 +52,7 @@ export async function openConfiguration(
   };
 }
 
-async function kept(
+async function storedVersion(
   get: (digest: string) => Promise<string | undefined>,
   digest: string | undefined,
 ): Promise<Configuration | undefined> {
@@ -60,7 +60,7 @@ async function kept(
   return text === undefined ? undefined : (await parse(text, 'cluster.xml')).configuration;
 }
 
-/** Reads and checks cluster.xml; without one at the default place, an old cluster.conf. Never rejects. */
+/** Reads and validates cluster.xml. If the default file is missing, it falls back to cluster.conf. Never rejects. */
 async function readFile(files: Files, path: string, inForce: string | undefined): Promise<ReadFile> {
   try {
     let name = path;
@@ -70,7 +70,7 @@ async function readFile(files: Files, path: string, inForce: string | undefined)
       bytes = await files.read(OLD_CONFIG);
     }
     if (bytes !== undefined) return complete(decodeText(bytes), name, inForce, false);
-    const problem = `there is no ${path}: write one (see cluster.xml.example), or give --config FILE`;
+    const problem = `${path} does not exist. Create it (see cluster.xml.example), or use --config FILE`;
     return { configuration: undefined, problems: [problem] };
   } catch (error) {
     if (error instanceof HostError) return { configuration: undefined, problems: [error.message] };
@@ -78,7 +78,7 @@ async function readFile(files: Files, path: string, inForce: string | undefined)
   }
 }
 
-/** Writes cluster.xml. The old file is kept beside it, unless it was in force, or differs only in hidden values. */
+/** Writes cluster.xml. The old file is backed up unless it is in the history or differs only in masked values. */
 async function writeFile(files: Files, store: ConfigStore, path: string, text: string): Promise<void> {
   const mode = (await files.stat(path))?.mode ?? NEW_MODE;
   const bytes = await files.read(path);

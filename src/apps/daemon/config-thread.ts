@@ -1,4 +1,4 @@
-/** The thread that reads a long cluster.xml: see config-reader.ts. */
+/** The worker thread that parses a large cluster.xml. See config-reader.ts. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { type HostText, questionsFor } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';

@@ -22,7 +22,7 @@ export function createHostCheck(
   ports: Pick<Host, 'clock' | 'commands' | 'files'>,
   { node, runFolder, path }: HostCheckOptions,
 ): HostCheck {
-  /** Problems of this host's own file, which will hold the same secrets as the text. */
+  /** Checks the permissions of this host's own file, which will contain the same secrets as the text. */
   async function ownFile(): Promise<readonly ConfigProblem[]> {
     const found = await ports.files.stat(path).catch(() => undefined);
     const exposed = exposure(path, found?.mode ?? 0);
@@ -49,7 +49,7 @@ export function createHostCheck(
   };
 }
 
-/** Ids of resources that are new, or have other attributes now. */
+/** The IDs of resources that are new or whose attributes have changed. */
 function newResources(next: readonly ServiceConfig[], before: readonly ServiceConfig[]): ReadonlySet<string> {
   const known = new Map(
     before.flatMap(startOrder).map(({ id, attributes }) => [id, JSON.stringify(attributes)]),

@@ -1,4 +1,4 @@
-/** Reads a cluster.xml and collects the questions to ask this host about it. Pure; may run in a thread of its own. */
+/** Parses a cluster.xml and collects the checks to run on this host. It may run in a worker thread. */
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -7,13 +7,13 @@ import { type HostQuestions, questionsOf } from '#src/preflight/questions.ts';
 
 export interface HostText {
   readonly text: string;
-  /** Names the text in the problems. */
+  /** The file name used in problem reports. */
   readonly name: string;
   /** Name of this host's node in the file. */
   readonly node: string;
 }
 
-/** The questions; only problems where there is nothing to ask. */
+/** The checks to run, or only the problems if the file does not allow any checks. */
 export type ForHost = HostQuestions | { readonly problems: readonly ConfigProblem[] };
 
 export function questionsFor({ text, name, node }: HostText): ForHost {
@@ -22,6 +22,6 @@ export function questionsFor({ text, name, node }: HostText): ForHost {
   const questions = questionsOf({ text, file: name, config, fencePlaces, root }, agents, node);
   if (questions.node !== undefined) return questions;
   const found = createProblems(name);
-  found.warning({ at: { line: 1, column: 1 }, path: '/' }, `${node} is no node of this file`);
+  found.warning({ at: { line: 1, column: 1 }, path: '/' }, `${node} is not listed in this file`);
   return { problems: found.list };
 }

@@ -4,7 +4,7 @@ import type { Address } from '#src/host/ports.ts';
 
 const LOOPBACK = '127.0.0.1';
 
-/** Returns the reason when the text is no such setting; undefined when there is none. */
+/** Returns an error message if the text is invalid, and undefined if it is empty. */
 export function readMetricsAddress(text: string | undefined): Address | string | undefined {
   if (text === undefined || text === '') return undefined;
   const [, address = LOOPBACK, digits = ''] = /^(?:(.*):)?(\d+)$/s.exec(text) ?? [];
@@ -13,7 +13,7 @@ export function readMetricsAddress(text: string | undefined): Address | string |
   const isAddress = isIP(host) === (host === address ? 4 : 6);
   if (isAddress && port >= 1 && port <= 65_535) return { host, port };
   return (
-    `metrics are not served at ${JSON.stringify(text.slice(0, 60))}: --metrics and PICKET_METRICS take a port ` +
-    '(for this host alone), or an IP address and a port: 9750, 10.0.0.1:9750, [fd00::1]:9750'
+    `cannot serve metrics at ${JSON.stringify(text.slice(0, 60))}. --metrics and PICKET_METRICS require a port ` +
+    '(for loopback only), or an IP address and a port, such as 9750, 10.0.0.1:9750 or [fd00::1]:9750'
   );
 }

@@ -6,13 +6,13 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 
 export interface DaemonOptions {
   readonly config: string;
-  /** Name of this node in cluster.xml; by default the one that fits the host's name. */
+  /** This node's name in cluster.xml. Defaults to the node that matches the host name. */
   readonly node: string | undefined;
   readonly state: string;
   readonly run: string;
   readonly bootIdFile: string | undefined;
   readonly dmiFolder: string | undefined;
-  /** Device to use in place of that in cluster.xml. */
+  /** Overrides the watchdog device in cluster.xml. */
   readonly watchdog: string | undefined;
   /** Where metrics are served over TCP; see metrics-address.ts. */
   readonly metrics: string;
@@ -21,23 +21,23 @@ export interface DaemonOptions {
 
 export const USAGE = `usage: picketd [options]
 
-  --config FILE        cluster.xml (default /etc/picket/cluster.xml)
-  --node NAME          this node's name in cluster.xml (default: the host's name)
-  --state FOLDER       what must survive a reboot (default /var/lib/picket)
-  --run FOLDER         control socket and pid files (default /run/picket)
-  --boot-id-file FILE  a boot id of its own, for nodes that share a kernel (containers, labs)
-  --dmi FOLDER         who this machine is, for nodes that share a kernel (default /sys/class/dmi/id)
-  --watchdog DEVICE    in place of the device of <watchdog>; a plain file outside /dev, for labs
-  --metrics [IP:]PORT  serve GET /metrics there, for Prometheus (default PICKET_METRICS, or not at all)
+  --config FILE        path of cluster.xml (default /etc/picket/cluster.xml)
+  --node NAME          this node's name in cluster.xml (default: the host name)
+  --state DIRECTORY    persistent state (default /var/lib/picket)
+  --run DIRECTORY      control socket and PID files (default /run/picket)
+  --boot-id-file FILE  separate boot ID, for nodes that share a kernel (containers, labs)
+  --dmi DIRECTORY      machine identity, for nodes that share a kernel (default /sys/class/dmi/id)
+  --watchdog DEVICE    override the <watchdog> device (labs can use a regular file outside /dev)
+  --metrics [IP:]PORT  serve GET /metrics for Prometheus (default PICKET_METRICS, or disabled)
   --log-level LEVEL    ${LOG_LEVELS.join(', ')} (default info, or PICKET_LOG)
   --version
   --help
 
-Runs in the foreground and logs to standard output: JSON, but plain lines for journald unless PICKET_LOG_FORMAT is json. SIGTERM moves the services away and leaves the
-cluster; SIGHUP reads cluster.xml again.
+picketd runs in the foreground and logs JSON to standard output. Under journald it logs plain text, unless
+PICKET_LOG_FORMAT is json. On SIGTERM it moves its services away and leaves the cluster. On SIGHUP it rereads cluster.xml.
 `;
 
-/** Throws Error with one line for the user. */
+/** Throws an Error with a one-line message for the user. */
 export function readOptions(
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,

@@ -1,44 +1,47 @@
-/** picketd: reads its command line, runs the daemon in the foreground, and answers signals. */
+/** picketd: parses the command line, runs the daemon in the foreground, and handles signals. */
 
 import { flushCompileCache } from 'node:module';
 import { harmless } from '#src/config/harmless.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
-import { VERSION } from '#src/wire/version.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
 import { type Daemon, runDaemon } from './run.ts';
 import { SettingsError } from './settings.ts';
 import { unitJob } from './unit-job.ts';
 
-/** EX_CONFIG of sysexits(3): systemd does not try again until the operator has changed something. */
+/** EX_CONFIG from sysexits(3). systemd does not restart the daemon, because an operator must fix the problem. */
 const EXIT_CONFIG = 78;
 /** EX_SOFTWARE. */
 const EXIT_SOFTWARE = 70;
-/** Variable with the reason why the process before this one did not reboot the host. */
+/** Passes the reason for a failed reboot to the re-executed process. */
 const NOT_REBOOTED = 'PICKET_NOT_REBOOTED';
-/** Variable that is set when the process before this one was told to end, and had begun to start again. */
+/** Informs the re-executed process that SIGTERM arrived during the restart. */
 const TERMINATED = 'PICKET_TERMINATED';
 const CUT_SHORT =
-  'ended during its start (see TimeoutStartSec): what runs here goes on, the next daemon takes it over';
+  'terminated during startup (see TimeoutStartSec). The services on this node keep running, and the next daemon will adopt them';
 
 function fail(lines: readonly string[], code: number): never {
   for (const line of lines) process.stderr.write(harmless(`picketd: ${line}\n`));
   process.exit(code);
 }
 
-function options(): DaemonOptions {
+async function options(): Promise<DaemonOptions> {
   try {
     const read = readOptions(process.argv.slice(2), process.env);
     if (typeof read !== 'string') return read;
-    process.stdout.write(read === 'help' ? USAGE : `${VERSION}\n`);
+    if (read === 'help') process.stdout.write(USAGE);
+    else {
+      const { versionLine } = await import('#src/apps/cli/version.ts');
+      process.stdout.write(`${await versionLine()}\n`);
+    }
     process.exit(0);
   } catch (error) {
     return fail([(error as Error).message, 'see picketd --help'], 2);
   }
 }
 
-const chosen = options();
+const chosen = await options();
 const host = createHost({
   logLevel: chosen.logLevel,
   runFolder: chosen.run,
@@ -48,13 +51,13 @@ const host = createHost({
 let daemon: Daemon | undefined;
 /** Set while the daemon restarts, reboots the host, or leaves. */
 let busy = false;
-/** Whether SIGTERM came, which systemd sends once: whatever is in progress, this daemon is to end. */
+/** Whether SIGTERM was received. systemd sends it only once, so the daemon must exit after any current operation. */
 let terminated = process.env[TERMINATED] !== undefined;
 delete process.env[TERMINATED];
-/** Whether SIGHUP came before there was anything to reload. */
+/** Whether SIGHUP was received before the daemon was ready to reload. */
 let reloadLater = false;
 
-/** SIGTERM: systemd ends this daemon to start it again, or for good. */
+/** Handles SIGTERM, which systemd sends both to stop and to restart the daemon. */
 async function terminate(): Promise<void> {
   const early = daemon === undefined && !terminated;
   terminated = true;
@@ -62,12 +65,12 @@ async function terminate(): Promise<void> {
   if (early) {
     busy = true;
     const job = await unitJob(host.commands, process.env);
-    // The start took longer than TimeoutStartSec, e.g. because libvirt hangs: no reason to empty this node.
+    // The start exceeded TimeoutStartSec, for example because libvirt hangs. That is no reason to drain this node.
     if (job !== undefined && job !== 'stop' && job !== 'restart') fail([CUT_SHORT], 1);
     busy = false;
   }
-  // Services that were started before this daemon must be taken over before they can move away: the end of the start
-  // calls again.
+  // Services that are already running must be adopted before they can move, so this is called again once startup
+  // has finished.
   if (daemon === undefined) return;
   busy = true;
   if ((await unitJob(host.commands, process.env)) === 'restart') {
@@ -77,16 +80,16 @@ async function terminate(): Promise<void> {
   process.exit(0);
 }
 
-/** `picket restart-daemon`: the same process runs the program again, so nothing else has to start it. */
+/** `picket restart-daemon`. The process re-executes itself, so no supervisor is required. */
 async function restart(): Promise<void> {
-  // A daemon that is to leave and can't yet may restart: the next one is told.
+  // A daemon that is still waiting to leave may restart, because the pending SIGTERM is passed on.
   if (daemon === undefined || (busy && !terminated)) return;
   busy = true;
   await daemon.restart();
   await startAgain();
 }
 
-/** `picket reboot`. If the host stays up, the daemon starts again, brings the node back, and tells the others why. */
+/** `picket reboot`. If the reboot fails, the daemon restarts, rejoins, and reports the reason to the other nodes. */
 async function reboot(): Promise<void> {
   if (daemon === undefined || busy) return;
   busy = true;
@@ -97,19 +100,19 @@ async function reboot(): Promise<void> {
   if (terminated) await terminate();
 }
 
-/** Runs the program again in place of this process. */
+/** Re-executes the program in this process. */
 async function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
   const { execPath, execArgv, argv, env } = process;
-  const told = terminated ? { [TERMINATED]: '1' } : {};
-  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...told });
-  process.exit(EXIT_SOFTWARE); // whoever watches over this process starts it again
+  const pending = terminated ? { [TERMINATED]: '1' } : {};
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...pending });
+  process.exit(EXIT_SOFTWARE); // The supervisor restarts the process.
 }
 
-/** An error of Picket itself: the state on disk is sound, so systemd may start it again; the peers wait for that. */
+/** Handles an internal error. The state on disk is consistent, so systemd can restart picketd while the peers wait. */
 function crash(error: unknown): never {
   host.log.error(
     { error, stack: error instanceof Error ? error.stack : undefined },
-    'picketd met an error of its own',
+    'picketd encountered an internal error',
   );
   process.exit(EXIT_SOFTWARE);
 }
@@ -123,8 +126,8 @@ process.on('SIGHUP', () => {
   else void daemon.reload();
 });
 
-// Store what Node.js has compiled for the next start (see bin/picketd). Now, since a host that loses its power ends no
-// process; and before this node is a member, since nothing else is done meanwhile.
+// The compile cache (see bin/picketd) is saved now, because a power loss would prevent saving it on exit. Saving
+// blocks the thread, so it must happen before this node becomes a member.
 flushCompileCache();
 
 try {

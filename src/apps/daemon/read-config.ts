@@ -1,4 +1,4 @@
-/** Reads a cluster.xml into what the daemon keeps of it. Pure; may run in a thread of its own, see config-reader.ts. */
+/** Parses a cluster.xml into the daemon's representation. It may run in a worker thread (see config-reader.ts). */
 import { agents } from '#src/agents/registry.ts';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
 import { type LoadResult, loadConfig } from '#src/config/load.ts';
@@ -10,9 +10,9 @@ import { checksum } from '#src/wire/checksum.ts';
 
 export interface ConfigText {
   readonly text: string;
-  /** Names the text in the problems. */
+  /** The file name used in problem reports. */
   readonly name: string;
-  /** Set to put hidden values back: see ConfigurationSource. */
+  /** If set, masked values are restored. See ConfigurationSource. */
   readonly restore?: { readonly inForce: string | undefined; readonly isNew: boolean };
 }
 

@@ -1,11 +1,11 @@
-/** Reboots the host for an operator: by systemd where it runs this daemon, else by the program `reboot`. */
+/** Reboots the host on an operator's request, with systemctl under systemd and with `reboot` otherwise. */
 import type { Commands, Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from './usual-path.ts';
 
-/** Deadline of either program: both hand the work on and return. */
+/** Both programs only initiate the reboot and then return. */
 const REBOOT_MS: Millis = 60_000;
 
-/** Resolves with undefined when the host goes down now, else with why not, in one line. */
+/** Resolves with undefined if the reboot has begun, and otherwise with a one-line reason. */
 export async function rebootHost(
   commands: Pick<Commands, 'run'>,
   env: Readonly<Record<string, string | undefined>>,
@@ -21,18 +21,18 @@ export async function rebootHost(
   const command = [file, ...args].join(' ');
   switch (outcome.kind) {
     case 'exited': {
-      const said = outcome.stderr.trim().split('\n').at(-1) ?? '';
+      const message = outcome.stderr.trim().split('\n').at(-1) ?? '';
       return outcome.code === 0
         ? undefined
-        : `"${command}" failed: ${said === '' ? `exit code ${outcome.code}` : said}`;
+        : `"${command}" failed: ${message === '' ? `exit code ${outcome.code}` : message}`;
     }
     case 'not-started':
       return `"${command}" could not be started: ${outcome.reason}`;
     case 'timed-out':
-      return `"${command}" did not end within ${REBOOT_MS / 1000} s`;
+      return `"${command}" timed out after ${REBOOT_MS / 1000} s`;
     case 'signalled':
-      return `"${command}" was ended by ${outcome.signal}`;
+      return `"${command}" was killed by ${outcome.signal}`;
     case 'cancelled':
-      return `"${command}" was cancelled`;
+      return `"${command}" was canceled`;
   }
 }

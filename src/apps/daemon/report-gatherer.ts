@@ -1,6 +1,6 @@
 /**
- * Gathers this host's part of `picket report` in a program of its own, which yields to everything else on the host. The
- * part lies in /run/picket meanwhile: the disk of /var/lib/picket may be the trouble.
+ * Collects this host's part of `picket report` in a separate low-priority process. The part is stored temporarily in
+ * /run/picket, because the disk that holds /var/lib/picket may be the cause of the problem.
  */
 import type { GatherReport } from '#src/api/types/report.ts';
 import { commandFile } from '#src/host/installation.ts';
@@ -8,11 +8,11 @@ import { type Host, HostError, type Millis } from '#src/host/ports.ts';
 import type { DaemonOptions } from './options.ts';
 import { USUAL_PATH } from './usual-path.ts';
 
-/** The program ends by itself before. */
+/** Longer than the report process's own time limit. */
 const GATHER_MS: Millis = 130_000;
-/** It gets the processor when nobody else wants it, and where memory is short it goes before any guest. */
+/** The process gets the lowest CPU priority, and is killed before any guest if memory runs out. */
 const YIELDING = '{ echo 1000 >/proc/$$/oom_score_adj; } 2>/dev/null; exec nice -n 19 "$@"';
-/** Bytes of a part, in gzip. */
+/** The maximum compressed size of a part, in bytes. */
 const LIMIT = 16 * 1024 * 1024;
 
 export function createReportGatherer(
@@ -24,7 +24,8 @@ export function createReportGatherer(
 
   async function part(): Promise<Uint8Array | { readonly problem: string }> {
     const size = (await files.stat(path))?.size ?? 0;
-    if (size > LIMIT) return { problem: `its part is too long (${size} bytes): ask for a shorter time` };
+    if (size > LIMIT)
+      return { problem: `its data is too large (${size} bytes), so request a shorter period` };
     return (await files.read(path)) ?? { problem: 'its part of the report is missing' };
   }
 
@@ -38,10 +39,10 @@ export function createReportGatherer(
       const outcome = await commands.run({ file: 'sh', args, env, timeout: GATHER_MS });
       if (outcome.kind === 'exited' && outcome.code === 0) return await part();
       const why = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim().split('\n').at(-1);
-      return { problem: `it could not gather its part: ${why || outcome.kind}` };
+      return { problem: `data collection failed: ${why || outcome.kind}` };
     } catch (error) {
       if (!(error instanceof HostError)) throw error;
-      return { problem: `it could not gather its part: ${error.message}` };
+      return { problem: `data collection failed: ${error.message}` };
     } finally {
       await files.remove(path).catch(() => {});
     }

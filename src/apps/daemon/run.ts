@@ -1,4 +1,4 @@
-/** The daemon's life: assemble the node, join, serve operators and systemd, and leave. */
+/** The daemon's lifecycle: it builds the node, joins the cluster, serves operators and systemd, and leaves. */
 
 import { hostname } from 'node:os';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
@@ -32,41 +32,45 @@ import { serveStatus } from './status-thread.ts';
 import { timedFiles } from './write-times.ts';
 
 export interface Daemon {
-  /** Moves the services away and leaves, as soon as nothing keeps the node here. */
+  /** Moves the services away, and leaves the cluster as soon as nothing prevents it. */
   leave(): Promise<void>;
-  /** Ends the daemon but not the services, for one that takes over at once: the peers are told, and wait for it. */
+  /** Stops the daemon but not its services. The peers are notified and wait for the new daemon. */
   restart(): Promise<void>;
-  /** Leaves, so that nobody fences this node, and has the host rebooted. */
+  /** Leaves the cluster to avoid being fenced, and then reboots the host. */
   reboot(): Promise<RebootOutcome>;
-  /** Tells the other nodes why this host was not rebooted. */
+  /** Reports to the other nodes why this host was not rebooted. */
   notRebooted(why: string): void;
   reload(): Promise<void>;
 }
 
 type RebootOutcome =
-  /** The host goes down; the daemon may end. */
+  /** The host is shutting down, so the daemon may exit. */
   | { readonly kind: 'reboots' }
-  /** The node could not leave, and goes on as a member. */
+  /** The node could not leave and remains a member. */
   | { readonly kind: 'stays' }
-  /** The node has left, but its host does not reboot. */
+  /** The node has left, but the reboot failed. */
   | { readonly kind: 'failed'; readonly why: string };
 
-/** Operations that an operator may ask for; each begins after the request is answered. */
-interface Asked {
+/** Operations that an operator can request. Each begins after the response is sent. */
+interface RequestHandlers {
   readonly restart: () => void;
   readonly reboot: () => void;
 }
 
-/** How long a restart may take to close what is open. */
+/** The time allowed for cleanup during a restart. */
 const END_MS = 5_000;
 const HOUSEKEEPING_MS = 60_000;
 const STATUS_MS = 5_000;
-/** Restarts by systemd that are more than an accident. */
+/** The number of systemd restarts that indicates a persistent problem. */
 const OFTEN = 3;
 const STEADY_MS = 10 * 60_000;
 
-/** Rejects with SettingsError or HostError when the daemon can't begin. */
-export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked): Promise<Daemon> {
+/** Rejects with SettingsError or HostError if the daemon cannot start. */
+export async function runDaemon(
+  options: DaemonOptions,
+  host: Host,
+  handlers: RequestHandlers,
+): Promise<Daemon> {
   const { files, log, clock, notify, commands } = host;
   await files.makeFolder(options.state, 0o700);
   const timed = timedFiles(files, clock);
@@ -109,7 +113,7 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
     drbd: createDrbd(commands, process.env['PATH']),
     ports: host,
     log,
-    ...asked,
+    ...handlers,
     configuration,
     checkHost: createHostCheck(host, { node: self.name, runFolder: options.run, path: options.config }),
     lookAtHost: async () => {
@@ -123,7 +127,7 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
     rereadKeys: () => rereadKeys(files, config),
   });
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
-  log.info({ version: VERSION, node: self.name, cluster: config.name, incarnation }, 'picketd starts');
+  log.info({ version: VERSION, node: self.name, cluster: config.name, incarnation }, 'picketd is starting');
 
   const writable = await serveControl({
     control: node,
@@ -135,7 +139,7 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
   });
   const metrics = readMetricsAddress(options.metrics);
   if (typeof metrics === 'string') {
-    // No reason for the daemon not to start: then its node would be fenced.
+    // This must not prevent the daemon from starting, or its node would be fenced.
     node.warn('metrics', condition('metrics.bad-address', { cause: metrics }));
     log.error({}, metrics);
   }
@@ -147,8 +151,8 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
     log,
   );
   await node.start();
-  keepHouse(host, node, folder);
-  void tellRestarts(host, node, self.name, folder.path);
+  startHousekeeping(host, node, folder);
+  void warnAboutRestarts(host, node, self.name, folder.path);
   keepLogsSmall(host, options.run);
   notify.ready();
   log.info({ node: self.name }, 'picketd is ready');
@@ -160,41 +164,41 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
 
   return {
     async restart() {
-      log.info({ node: self.name }, 'restarting: the services here go on, the other nodes wait');
+      log.info({ node: self.name }, 'restarting; the services keep running and the other nodes wait');
       await node.restarting();
-      // A fence agent that can't be ended must not outlast the others' patience.
+      // A fence agent that cannot be killed must not delay the restart until the peers stop waiting.
       await Promise.race([end(), pause(clock, END_MS)]);
-      log.info({ node: self.name }, 'picketd ends and comes back');
+      log.info({ node: self.name }, 'picketd is exiting for a restart');
     },
     async reboot() {
-      log.info({ node: self.name }, 'an operator wants this host rebooted: leaving the cluster first');
+      log.info({ node: self.name }, 'an operator requested a reboot; leaving the cluster first');
       const stays = await node.leave();
       if (stays !== undefined) {
-        log.error({ reason: stays }, 'this node may not leave, so its host is not rebooted');
+        log.error({ reason: stays }, 'reboot aborted because this node cannot leave the cluster');
         await node.notRebooted(`it could not leave the cluster: ${stays}`);
         return { kind: 'stays' };
       }
       const why = await rebootHost(commands, process.env);
       if (why === undefined) {
         notify.stopping();
-        log.info({ node: self.name }, 'left the cluster; the host reboots, picketd ends');
-      } else log.error({ reason: why }, 'the host is not rebooted; picketd starts again and joins again');
+        log.info({ node: self.name }, 'left the cluster; the host is rebooting and picketd is exiting');
+      } else log.error({ reason: why }, 'reboot failed; picketd will restart and rejoin the cluster');
       await Promise.race([end(), pause(clock, END_MS)]);
       return why === undefined ? { kind: 'reboots' } : { kind: 'failed', why };
     },
     notRebooted: (why) => void node.notRebooted(why),
     async leave() {
       notify.stopping();
-      log.info({ node: self.name }, 'leaving the cluster: the services here move away or stop');
+      log.info({ node: self.name }, "leaving the cluster; moving or stopping this node's services");
       await node.leaveAtLast((reason) =>
-        log.error({ reason }, 'this node may not leave yet: it does as soon as that is mended'),
+        log.error({ reason }, 'this node cannot leave yet; it will leave as soon as the problem is fixed'),
       );
       await end();
-      log.info({ node: self.name }, 'left the cluster; picketd ends');
+      log.info({ node: self.name }, 'left the cluster; picketd is exiting');
     },
     async reload() {
       notify.reloading();
-      // systemd's own `reload` waits for `ready`, and not for long: so don't wait for the services.
+      // `systemctl reload` waits only briefly for `ready`, so this does not wait for the services.
       const result = await node.reload(false);
       if (result.ok) log.info({ problems: result.problems }, result.message);
       else log.error({ problems: result.problems }, result.message);
@@ -203,8 +207,8 @@ export async function runDaemon(options: DaemonOptions, host: Host, asked: Asked
   };
 }
 
-/** Regular work: systemd's watchdog, the line in `systemctl status`, the ballast file. */
-function keepHouse({ clock, notify, log }: Host, node: Node, folder: DurableFolder): void {
+/** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the ballast file. */
+function startHousekeeping({ clock, notify, log }: Host, node: Node, folder: DurableFolder): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {
     work();
@@ -217,16 +221,16 @@ function keepHouse({ clock, notify, log }: Host, node: Node, folder: DurableFold
     if (line !== last) notify.status(line);
     last = line;
   });
-  let complained = false;
+  let hasWarned = false;
   const layBallast = (): void => {
     folder.layBallast().catch((error: unknown) => {
-      if (!complained) log.warn({ error }, 'the ballast file could not be laid');
-      complained = true;
+      if (!hasWarned) log.warn({ error }, 'cannot create the ballast file');
+      hasWarned = true;
     });
   };
   let scantSince: number | undefined;
-  // The next look waits for this one: a disk that hangs would hold up all other files.
-  const lookAtDisk = async (): Promise<void> => {
+  // Checks never overlap, because pending calls to a hung disk would block all other file access.
+  const checkDisk = async (): Promise<void> => {
     const scant = await scarcity(folder.path);
     if (scant === undefined && folder.full) layBallast();
     if (scant === undefined && !folder.full) scantSince = undefined;
@@ -236,14 +240,14 @@ function keepHouse({ clock, notify, log }: Host, node: Node, folder: DurableFold
       'disk',
       since === undefined ? undefined : diskWarning(node.status().node, folder, scant, since),
     );
-    clock.after(STATUS_MS, () => void lookAtDisk());
+    clock.after(STATUS_MS, () => void checkDisk());
   };
-  void lookAtDisk();
+  void checkDisk();
   repeat(HOUSEKEEPING_MS, layBallast);
 }
 
-/** A unit that is started again after failures is told of until this run has lasted. */
-async function tellRestarts(host: Host, node: Node, name: string, state: string): Promise<void> {
+/** Warns that systemd has restarted the daemon repeatedly, until the current run has proven stable. */
+async function warnAboutRestarts(host: Host, node: Node, name: string, state: string): Promise<void> {
   const { unit } = await lookAtHost(host, state);
   if (unit === undefined || unit.restarts < OFTEN) return;
   const since = unit.since ?? host.clock.wall();
@@ -265,6 +269,6 @@ function statusLine(node: Node): string {
   const { state, view, services, node: name, waits } = node.status();
   const here = services.filter(({ owner, state: its }) => owner === name && its === 'started').length;
   const members = view === null ? state : `${view.members.length} members, coordinator ${view.coordinator}`;
-  const waiting = waits[0] === undefined ? '' : `; ${waits[0].what}; ends: ${waits[0].ends}`;
+  const waiting = waits[0] === undefined ? '' : `; ${waits[0].what}; until: ${waits[0].ends}`;
   return `${members}; ${here} of ${services.length} services here${waiting}`;
 }

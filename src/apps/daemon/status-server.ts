@@ -1,4 +1,4 @@
-/** The thread behind status.sock: see status-thread.ts. */
+/** The worker thread that serves status.sock. See status-thread.ts. */
 import { readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -12,18 +12,18 @@ import { errorMessage } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 import type { Begun, StatusTask } from './status-thread.ts';
 
-/** Niceness of this thread alone: where processors are scarce, the heartbeats come first. */
+/** Applies only to this thread, so that heartbeats take priority when CPU time is scarce. */
 const NICE = 10;
 
 const port = parentPort;
-if (port === null) throw new Error('status-server.ts is run by status-thread.ts');
+if (port === null) throw new Error('status-server.ts must be started by status-thread.ts');
 const { socketPath, metrics: address } = workerData as StatusTask;
 
 try {
-  // PID/task/TID: setpriority(2) takes a thread for a process.
+  // The link has the form PID/task/TID, and setpriority(2) accepts a thread ID.
   setPriority(Number(readlinkSync('/proc/thread-self').split('/').at(-1)), NICE);
 } catch {
-  // The thread serves at its usual priority, then.
+  // The thread keeps its default priority.
 }
 
 const control = remoteControl(channelOf(port));

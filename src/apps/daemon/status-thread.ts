@@ -1,7 +1,7 @@
 /**
- * Serves status.sock from a thread of its own. Everyone on the host may read there: whatever they send, and however
- * fast, the thread that sends the heartbeats has nothing to do with it but one answer at a time. The thread may die of
- * it; then another one begins.
+ * Serves status.sock from a separate thread, because every local user can connect to it. Whatever clients send, the
+ * heartbeat thread only has to produce one response at a time. If the load crashes the worker thread, a new one is
+ * started.
  */
 import { Worker } from 'node:worker_threads';
 import type { ReadControl } from '#src/api/operations.ts';
@@ -11,17 +11,17 @@ import { type Address, type Clock, HostError, type Log, pause } from '#src/host/
 import { channelOf } from '#src/host/thread-channel.ts';
 
 export interface StatusThread {
-  /** Takes no more requests and removes the socket file. */
+  /** Stops accepting requests and removes the socket file. */
   close(): Promise<void>;
 }
 
 export interface StatusTask {
   readonly socketPath: string;
-  /** Where metrics are served, too; undefined: on the socket alone. */
+  /** An optional TCP address for metrics, in addition to the socket. */
   readonly metrics?: Address | undefined;
 }
 
-/** First message of the thread: why the socket can't be made, or nothing. */
+/** The thread's first message: the reason why the socket cannot be created, or undefined on success. */
 export type Begun = string | undefined;
 
 interface Running {
@@ -34,7 +34,7 @@ const AGAIN_MS = 1_000;
 const CLOSE_MS = 3_000;
 const HEAP_MB = 64;
 
-/** Returns at once: the node does not wait for it. What keeps the socket from being made is logged, and tried again. */
+/** Returns immediately, so that the node does not wait. If the socket cannot be created, it logs and retries. */
 export function serveStatus(control: ReadControl, task: StatusTask, clock: Clock, log: Log): StatusThread {
   const closing = new AbortController();
   const closed = new Promise<undefined>((resolve) => {
@@ -51,7 +51,7 @@ export function serveStatus(control: ReadControl, task: StatusTask, clock: Clock
   const over = (async () => {
     while (!closing.signal.aborted) {
       await serve().catch((error: unknown) => {
-        log.warn({ error }, `${task.socketPath} is not served: trying again`);
+        log.warn({ error }, `cannot serve ${task.socketPath}; retrying`);
       });
       await pause(clock, AGAIN_MS, closing.signal);
     }
@@ -70,7 +70,7 @@ async function begin(control: ReadControl, task: StatusTask, clock: Clock): Prom
     resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
   });
   const ended = new Promise<HostError>((resolve) => {
-    let why = 'its thread has ended';
+    let why = 'the worker thread exited';
     worker.on('error', (error) => {
       why += `: ${String(error)}`;
     });
@@ -79,7 +79,7 @@ async function begin(control: ReadControl, task: StatusTask, clock: Clock): Prom
   const first = new Promise<Begun>((resolve) => worker.once('message', resolve));
   const why = await Promise.race([first, ended]);
   if (why !== undefined) {
-    // The thread would wait for questions for ever.
+    // Otherwise the thread would wait for messages forever.
     await worker.terminate();
     throw typeof why === 'string' ? new HostError('ESTATUS', why) : why;
   }

@@ -1,19 +1,19 @@
-/** Asks systemd for its job with this daemon: at a restart the services go on, and the peers only wait. */
+/** Queries systemd's job for this daemon. During a restart, the services keep running and the peers wait. */
 import type { Commands, Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from './usual-path.ts';
 
 /**
- * Deadline of the question. Without an answer a daemon that is ready leaves, as for any other SIGTERM, and everything
- * here stops; one that still starts just ends. On a starved host systemctl needs seconds; the deadline is well below
- * what picket.service allows (WatchdogSec, TimeoutStopSec).
+ * The query timeout. Without a response, a running daemon leaves the cluster and stops its services, as for any other
+ * SIGTERM, and a starting daemon just exits. systemctl can take seconds on an overloaded host. The timeout is well
+ * below the limits in picket.service (WatchdogSec, TimeoutStopSec).
  */
 const ASK_MS: Millis = 20_000;
 
 /**
- * The type of the job of this daemon's unit, whose name picket.service gives as PICKET_UNIT. While systemd stops a unit
- * for a restart, `systemctl list-jobs` shows one line `JOB UNIT TYPE STATE` of type `restart`; it becomes `start` only
- * when the unit is down. At a shutdown and for `systemctl stop` the type is `stop`. There is no job when systemd ends a
- * start that took too long. `none` also without an answer; undefined without systemd.
+ * Returns the job type of this daemon's unit, whose name picket.service passes in PICKET_UNIT. While systemd stops a
+ * unit for a restart, `systemctl list-jobs` shows the type `restart`, which becomes `start` only once the unit is down.
+ * For a shutdown or `systemctl stop`, the type is `stop`. There is no job when systemd aborts a start that timed out.
+ * The result is `none` if there is no job or no response, and undefined without systemd.
  */
 export async function unitJob(
   commands: Pick<Commands, 'run'>,

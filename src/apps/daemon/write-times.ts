@@ -1,18 +1,18 @@
-/** Measures how long it takes until something is on the disk: each decision of the cluster waits for that. */
+/** Measures the latency of durable writes, because every cluster decision waits for one. */
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import type { SlowWrite } from '#src/preflight/host-facts.ts';
 
 export interface TimedFiles {
-  /** The same files; their durable writes are measured. */
+  /** A wrapper that measures durable writes. */
   readonly files: Files;
-  /** The longest write of the last hour, also one that is not done yet; undefined without any. */
+  /** The slowest write of the last hour, including pending writes. Undefined if there were none. */
   slowest(): SlowWrite | undefined;
 }
 
 const KEPT: Millis = 3_600_000;
 
 export function timedFiles(files: Files, clock: Pick<Clock, 'now' | 'wall'>): TimedFiles {
-  /** Longest first, and each later than the one before: the others can't become the longest any more. */
+  /** Slowest first, in chronological order. A write that is followed by a slower one can never be the maximum. */
   let longest: readonly (SlowWrite & { readonly ended: Millis })[] = [];
   const open = new Set<Millis>();
 

@@ -1,8 +1,8 @@
-/** Reads what an administrator types for `picket init`, at a question or behind an option. Pure. */
+/** Parses the input of `picket init`, from a prompt or an option. */
 import { canonicalIp, unusableIp } from '#src/config/address.ts';
 import { LONGEST_NAME, PATTERNS } from '#src/config/attribute-values.ts';
 
-/** What is wrong about an answer. */
+/** The reason why an answer is invalid. */
 export interface Problem {
   readonly problem: string;
 }
@@ -11,11 +11,11 @@ export function isProblem<T>(found: T | Problem): found is Problem {
   return typeof found === 'object' && found !== null && 'problem' in found;
 }
 
-/** A host as it was given: `n2=10.20.0.2,10.10.0.2`, `10.20.0.2` or `n2`. */
+/** A host as specified by the user: `n2=10.20.0.2,10.10.0.2`, `10.20.0.2` or `n2`. */
 export interface GivenHost {
-  /** Undefined: the host is asked. */
+  /** Undefined if the name must be read from the host. */
   readonly name: string | undefined;
-  /** Empty: the host is asked. */
+  /** Empty if the addresses must be read from the host. */
   readonly ips: readonly string[];
   /** Name or address for ssh. */
   readonly reach: string;
@@ -39,31 +39,31 @@ export function readHost(text: string): GivenHost | Problem {
   return { name, ips, reach: ips[0] ?? text };
 }
 
-/** Whether clusters, nodes and links may be called so. */
+/** Whether the text is a valid name for a cluster, node or link. */
 export function isName(text: string): boolean {
   return PATTERNS.name.test(text) && text.length <= LONGEST_NAME;
 }
 
 export function readName(text: string): string | Problem {
   if (isName(text)) return text;
-  if (text === '') return { problem: 'a name is needed' };
-  return { problem: `"${text}" is no name: letters, digits and . _ - + @, at most 64` };
+  if (text === '') return { problem: 'a name is required' };
+  return { problem: `"${text}" is not a valid name. Use at most 64 letters, digits and . _ - + @` };
 }
 
 export function readIp(text: string): string | Problem {
   const ip = canonicalIp(text);
-  if (ip === undefined) return { problem: `"${text}" is no IP address, such as 10.20.0.2` };
+  if (ip === undefined) return { problem: `"${text}" is not an IP address, such as 10.20.0.2` };
   const why = unusableIp(ip);
-  return why === undefined ? ip : { problem: `${ip} can't be used: ${why}` };
+  return why === undefined ? ip : { problem: `cannot use ${ip}: ${why}` };
 }
 
 export function readAgent(text: string): string | Problem {
   return /^[\w./-]+$/.test(text)
     ? text
-    : { problem: `"${text}" is no fence agent: fence_ipmi, fence_ilo4, fence_idrac ...` };
+    : { problem: `"${text}" is not a fence agent, such as fence_ipmi, fence_ilo4 or fence_idrac` };
 }
 
-/** Values of an option for one node each (`n1=admin`), or for all that have none of their own (`admin`). */
+/** An option's values, each for one node (`n1=admin`) or as the default for all nodes (`admin`). */
 export interface PerNode {
   of(node: string): string | undefined;
 }

@@ -1,11 +1,11 @@
-/** Which files every host of a cluster needs: cluster.xml, the key, and what its fence devices read. Pure. */
+/** The files that every cluster host needs: cluster.xml, the key, and the files that fence devices read. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { FOLDER } from './look.ts';
 
 export const CLUSTER_FILE = `${FOLDER}/cluster.xml`;
 export const KEY_FILE = `${FOLDER}/authkey`;
 
-/** Paths beside cluster.xml: the key file first, then passwords and programs that print them. */
+/** The paths other than cluster.xml: the key file first, then password files and password scripts. */
 export function filesBeside({
   heartbeat,
   nodes,
@@ -15,7 +15,7 @@ export function filesBeside({
       devices.flatMap(({ attributes }) => [attributes['password_script'], attributes['passwd_script']]),
     ),
   );
-  const words = scripts.flatMap((script) => script?.split(/\s+/) ?? []);
-  // A program of the system, such as /bin/cat, is on the other hosts already.
-  return [...new Set([heartbeat.auth, ...words.filter((word) => word.startsWith('/etc/'))])];
+  const args = scripts.flatMap((script) => script?.split(/\s+/) ?? []);
+  // System programs such as /bin/cat already exist on the other hosts.
+  return [...new Set([heartbeat.auth, ...args.filter((word) => word.startsWith('/etc/'))])];
 }

@@ -1,4 +1,4 @@
-/** Writes the first cluster.xml of a cluster, from what its administrator has answered. Pure. */
+/** Generates the first cluster.xml from the administrator's answers. */
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
 import { compatibleDriver } from '#src/fencing/drivers/select.ts';
@@ -7,14 +7,14 @@ import type { HostFile } from './place-files.ts';
 
 export interface ClusterAnswers {
   readonly name: string;
-  /** Names of the networks for heartbeats. */
+  /** The names of the heartbeat networks. */
   readonly links: readonly string[];
   readonly nodes: readonly NodeAnswers[];
-  /** Router that both of two nodes reach. */
+  /** A router that both nodes of a two-node cluster can reach. */
   readonly ping: string | undefined;
-  /** A host that is no node and runs picket-witness. */
+  /** A host outside the cluster that runs picket-witness. */
   readonly witness: string | undefined;
-  /** Nodes without a fence device are counted as off when their own watchdog must have reset them. */
+  /** Whether a node without a fence device is treated as off once its watchdog must have reset it. */
   readonly watchdog: boolean;
 }
 
@@ -22,7 +22,7 @@ export interface NodeAnswers {
   readonly name: string;
   /** An address for each link. */
   readonly ips: readonly string[];
-  /** Undefined: nothing can switch this node off. */
+  /** Undefined if the node has no fence device. */
   readonly bmc: BmcAnswers | undefined;
 }
 
@@ -34,12 +34,12 @@ export interface BmcAnswers {
 }
 
 const REMARK = `<!--
-  Made by picket init; the same on every node. picket service add, guest add and node add write into it. To change it by hand,
-  raise config_version, then: picket config push FILE. Every element and attribute: docs/cluster-xml.md
+  Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.
+  To edit it manually, increase config_version and run: picket config push FILE. For the reference, see docs/cluster-xml.md.
 -->
 `;
 
-/** The text of cluster.xml, which holds no password. */
+/** The generated text contains no passwords. */
 export function clusterText({ name, links, nodes, ping, witness, watchdog }: ClusterAnswers): string {
   const one = (element: string, attributes: XmlText['attributes']): XmlText => ({
     name: element,
@@ -58,7 +58,7 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
     ...(watchdog ? [one('watchdog', { timeout: '10s' })] : []),
-    // Of two nodes, one without quorum would keep its services, which its watchdog must be able to end.
+    // By default, one of two nodes keeps its services without quorum. Watchdog fencing requires that they stop.
     ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
     {
       name: 'clusternodes',
@@ -72,7 +72,7 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
   return text.replace('\n', `\n${REMARK}`);
 }
 
-/** Passwords of the nodes' fence devices, each in a file of its own. */
+/** One password file for each fence device. */
 export function passwordFiles(nodes: readonly NodeAnswers[]): readonly HostFile[] {
   return nodes.flatMap(({ name, bmc }) =>
     bmc === undefined ? [] : [{ path: passwordFile(name), text: `${bmc.password}\n`, mode: '600' }],

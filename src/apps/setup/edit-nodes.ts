@@ -1,4 +1,4 @@
-/** Adds a node to a cluster.xml and takes one out, with its fence device and its places in failover domains. Pure. */
+/** Adds a node to cluster.xml or removes one, together with its fence device and failover domain entries. */
 
 import { elementLines } from '#src/config/import/xml-text.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
@@ -6,7 +6,7 @@ import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, fenceDevice, type NodeAnswers } from './cluster-text.ts';
 
-/** `links`: names of the cluster's links, in the order of the node's addresses. */
+/** `links` lists the cluster's link names in the order of the node's addresses. */
 export function addNode(
   text: string,
   node: NodeAnswers,
@@ -21,7 +21,7 @@ export function addNode(
       edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], device));
     }
     const found = edits.filter((edit) => edit !== undefined);
-    return found.length === edits.length ? found : { problem: 'it has no </cluster>' };
+    return found.length === edits.length ? found : { problem: 'cluster.xml has no </cluster>' };
   });
 }
 
@@ -30,7 +30,7 @@ export function removeNode(text: string, name: string): EditedText | Problem {
     const named = (place: ElementPlace, wanted: string): boolean =>
       nameOf(body, place)?.toLowerCase() === wanted.toLowerCase();
     const node = places.find((place) => place.name === 'clusternode' && named(place, name));
-    if (node === undefined) return { problem: `it has no node ${name}` };
+    if (node === undefined) return { problem: `cluster.xml has no node ${name}` };
     const devices = places.filter((place) => place.name === 'device');
     const isInside = ({ start }: ElementPlace): boolean => start > node.start && start < node.after;
     const isOwn = (device: ElementPlace): boolean => {

@@ -1,4 +1,4 @@
-/** What a host tells of itself before there is a cluster: one script, run by sh here or over ssh, and how its answer reads. */
+/** Inspects a host before the cluster exists, with one shell script that runs locally or over SSH. */
 
 import { type Interface, parseInterfaces } from '#src/agents/interfaces.ts';
 import { canonicalIp } from '#src/config/address.ts';
@@ -6,33 +6,33 @@ import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
 
 export interface HostLook {
-  /** As `uname -n` has it: the name that its node must have. */
+  /** The output of `uname -n`, which the node name must match. */
   readonly name: string;
   readonly isRoot: boolean;
   readonly interfaces: readonly Interface[];
-  /** Routers of its default routes that answer ping. */
+  /** The default gateways that respond to ping. */
   readonly gateways: readonly string[];
-  /** Address of the management controller inside, where it can be asked. */
+  /** The address of the host's BMC, if it can be detected. */
   readonly bmc: string | undefined;
   readonly guests: readonly string[];
-  /** Resources that DRBD's configuration has. */
+  /** The configured DRBD resources. */
   readonly drbd: readonly string[];
   readonly hasWatchdog: boolean;
   readonly picket: 'missing' | 'installed' | 'running';
-  /** A cluster.conf of cman and rgmanager, which Picket reads as long as there is no cluster.xml. */
+  /** Whether a cluster.conf from cman and rgmanager exists. Picket reads it if there is no cluster.xml. */
   readonly hasOldConfig: boolean;
-  /** Names of the files in Picket's folder. */
+  /** The file names in Picket's configuration directory. */
   readonly files: readonly string[];
 }
 
-/** Folder of the configuration on every host. */
+/** The configuration directory on every host. */
 export const FOLDER = '/etc/picket';
 
-/** Where root of a bare host finds its programs, also over ssh. */
+/** Sets the standard PATH for root, which may be incomplete over SSH. */
 export const PATH_LINE =
   'export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
 const BMC_PROBES = LOCAL_BMCS.map(({ address }) => address);
-/** Each part has a deadline of its own, so that a libvirt that hangs costs one line of the answer. */
+/** Each part has its own timeout, so that a hung libvirt affects only one part of the output. */
 const SCRIPT = `${PATH_LINE}part() { echo "== $1"; shift; timeout 10 "$@" 2>/dev/null; echo; }
 part name uname -n
 part user id -u
@@ -49,39 +49,39 @@ part unit systemctl is-active picket.service
 part old ls /etc/cluster/cluster.conf
 part files ls ${FOLDER}
 true`;
-/** Four of the parts may hang for their 10 s each. */
-const LOOK_WITHIN: Millis = 60_000;
+/** Up to four parts may each hang for 10 s. */
+const PROBE_TIMEOUT_MS: Millis = 60_000;
 
-/** Looks at the host of the shell; `login`: ms that a person may need to log in. Rejects with HostError, as Shell.run. */
+/** Inspects the shell's host. `login` is extra time in ms for an interactive login. Rejects with HostError. */
 export async function lookAt(shell: Shell, login: Millis = 0): Promise<HostLook> {
-  return parseLook((await shell.run(SCRIPT, LOOK_WITHIN + login)).stdout);
+  return parseLook((await shell.run(SCRIPT, PROBE_TIMEOUT_MS + login)).stdout);
 }
 
-/** Never throws: what a host does not tell is empty. */
+/** Never throws. Values that the host did not report are empty. */
 export function parseLook(text: string): HostLook {
   const parts = new Map<string, string>();
   for (const piece of text.split(/^== /m).slice(1)) {
     const [name = ''] = piece.split('\n', 1);
     parts.set(name, `${parts.get(name) ?? ''}${piece.slice(name.length + 1)}`);
   }
-  const words = (part: string): readonly string[] =>
+  const fields = (part: string): readonly string[] =>
     (parts.get(part) ?? '').split(/\s+/).filter((word) => word !== '');
   const lines = (part: string): readonly string[] =>
     (parts.get(part) ?? '').split('\n').filter((line) => line !== '');
   const addresses = BMC_PROBES.flatMap(({ pattern }) => pattern.exec(parts.get('bmc') ?? '')?.[1] ?? []);
   const bmc = canonicalIp(addresses[0] ?? '');
   return {
-    name: words('name')[0] ?? '',
-    isRoot: words('user')[0] === '0',
+    name: fields('name')[0] ?? '',
+    isRoot: fields('user')[0] === '0',
     interfaces: parseInterfaces((parts.get('interfaces') ?? '').trim()),
-    gateways: words('gateway').flatMap((word) => canonicalIp(word) ?? []),
+    gateways: fields('gateway').flatMap((word) => canonicalIp(word) ?? []),
     bmc: bmc === '0.0.0.0' ? undefined : bmc,
     guests: lines('guests'),
-    drbd: words('drbd'),
-    hasWatchdog: words('watchdog').length > 0,
-    hasOldConfig: words('old').length > 0,
+    drbd: fields('drbd'),
+    hasWatchdog: fields('watchdog').length > 0,
+    hasOldConfig: fields('old').length > 0,
     picket:
-      words('program').length === 0 ? 'missing' : words('unit')[0] === 'active' ? 'running' : 'installed',
+      fields('program').length === 0 ? 'missing' : fields('unit')[0] === 'active' ? 'running' : 'installed',
     files: lines('files'),
   };
 }

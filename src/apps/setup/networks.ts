@@ -1,10 +1,10 @@
-/** Finds the networks over which hosts reach each other, from the addresses on their interfaces. Pure. */
+/** Finds the networks that the hosts share, based on their interface addresses. */
 import { ipv4Bits, unusableIp } from '#src/config/address.ts';
 import { isName } from './answers.ts';
 import type { HostLook } from './look.ts';
 
 export interface SharedNetwork {
-  /** The interface, if it is called the same on all hosts; else `linkN`. */
+  /** The interface name if it is the same on all hosts, and `linkN` otherwise. */
   readonly name: string;
   /** One address for each host, in their order. */
   readonly ips: readonly string[];
@@ -17,8 +17,8 @@ interface HostAddress {
 }
 
 /**
- * Networks of all hosts, in the order of the first host's interfaces. Networks that live inside each host (libvirt's and
- * containers' bridges) have the same address everywhere, and are left out.
+ * Returns the networks that all hosts share, in the order of the first host's interfaces. Host-internal networks, such
+ * as libvirt and container bridges, have the same address on every host and are excluded.
  */
 export function sharedNetworks(hosts: readonly Pick<HostLook, 'interfaces'>[]): readonly SharedNetwork[] {
   const [first = [], ...others] = hosts.map(addressesOf);
@@ -28,7 +28,7 @@ export function sharedNetworks(hosts: readonly Pick<HostLook, 'interfaces'>[]): 
     const addresses = [address, ...there.filter((other) => other !== undefined)];
     const isEverywhere = addresses.length === hosts.length;
     const isOutside = new Set(addresses.map(({ ip }) => ip)).size === addresses.length;
-    // One address of an interface is enough: IPv4, which comes first, and no service's.
+    // One address per interface is enough. IPv4 is sorted first, and service addresses are excluded.
     const isNew = !found.some((one) => one.addresses[0]?.interface === address.interface);
     if (isEverywhere && isOutside && isNew) found.push({ addresses });
   }
@@ -43,12 +43,12 @@ export function sharedNetworks(hosts: readonly Pick<HostLook, 'interfaces'>[]): 
 
 export interface PlacedHost {
   readonly name: string;
-  /** As given, one for each network; empty where they are to be found. */
+  /** The specified addresses, one per network. Empty if they must be detected. */
   readonly ips: readonly string[];
   readonly look: Pick<HostLook, 'interfaces'> | undefined;
 }
 
-/** The networks for heartbeats: those that were given, filled up from what the hosts have, else all that they share. */
+/** The specified heartbeat networks, completed from the hosts' addresses, or else all shared networks. */
 export function heartbeatNetworks(
   hosts: readonly PlacedHost[],
 ): readonly SharedNetwork[] | { readonly problem: string } {
@@ -62,7 +62,7 @@ export function heartbeatNetworks(
   for (const { name, ips, look } of hosts) {
     if (ips.length > 0 && ips.length !== model.ips.length)
       return {
-        problem: `${name} has ${ips.length} addresses, and ${model.name} ${model.ips.length}: one for each network`,
+        problem: `${name} has ${ips.length} addresses, but ${model.name} has ${model.ips.length}. Specify one address per network`,
       };
     const row: readonly (string | undefined)[] =
       ips.length > 0
@@ -88,7 +88,7 @@ function interfaceOf(look: PlacedHost['look'], ip: string | undefined): string |
   return look?.interfaces.find(({ addresses }) => addresses.some((address) => address.ip === ip))?.name;
 }
 
-/** The interfaces' name, if it is the same on all hosts that could be asked. */
+/** Uses the interface name if it is the same on all reachable hosts. */
 function networkName(interfaces: readonly (string | undefined)[], index: number): string {
   const names = new Set(interfaces.filter((name) => name !== undefined));
   const [name = ''] = names;
@@ -117,7 +117,7 @@ function isSameNetwork(one: HostAddress, other: HostAddress): boolean {
 
 function inNetwork(ip: string, { ip: own, length }: HostAddress): boolean {
   const [a, b] = [bitsOf(ip), bitsOf(own)];
-  // An address that is a network of its own leads to nobody.
+  // A host address (/32 or /128) has no neighbors.
   return a.length === b.length && length < a.length && a.slice(0, length) === b.slice(0, length);
 }
 

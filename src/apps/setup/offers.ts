@@ -1,16 +1,16 @@
-/** What a host has that a service could be made of: units of systemd, and file systems that nobody has mounted. */
+/** Lists the resources that a host can provide for a service: systemd units and unmounted file systems. */
 import type { Millis, Shell } from '#src/host/ports.ts';
 import { PATH_LINE } from './look.ts';
 
 export interface Offers {
-  /** Without `.service`, in the order of their names. */
+  /** Sorted unit names, without `.service`. */
   readonly units: readonly string[];
   readonly volumes: readonly Volume[];
   readonly drbd: readonly string[];
 }
 
 export interface Volume {
-  /** As cluster.xml has it: a name that is the same on every host that sees the disk. */
+  /** A device name for cluster.xml that is the same on every host with access to the disk. */
   readonly device: string;
   readonly type: string;
   readonly size: string;
@@ -22,7 +22,7 @@ systemctl list-units --all --type=service --no-legend --plain '*@*' 2>/dev/null 
 lsblk --noheadings --pairs --output UUID,FSTYPE,SIZE,MOUNTPOINT 2>/dev/null
 timeout 10 drbdadm sh-resources 2>/dev/null | sed 's/^/drbd /'
 true`;
-/** What is mounted by itself, or is no file system. */
+/** Types that are mounted automatically or are not file systems. */
 const NO_FILE_SYSTEM = /^(?:|swap|LVM2_member|drbd|linux_raid_member|crypto_LUKS|iso9660|squashfs|vfat)$/;
 
 export async function offersOf(shell: Shell): Promise<Offers> {
@@ -32,7 +32,7 @@ export async function offersOf(shell: Shell): Promise<Offers> {
 /** Never throws. */
 export function parseOffers(text: string): Offers {
   const found = text.matchAll(/^(?:file|instance) (\S+)\.service\s+(\S*)/gm);
-  // A template is none by itself, and an alias has a unit of its own.
+  // Templates cannot be started directly, and an alias duplicates another unit.
   const units = [...found].filter(
     ([, name = '', state]) => !name.endsWith('@') && state !== 'alias' && state !== 'masked',
   );

@@ -1,4 +1,4 @@
-/** Puts the cluster's files on a host, all or none, and never over others; takes them from a host that has them. */
+/** Copies the cluster's files to and from hosts. Either all files are written or none, and none is overwritten. */
 import { commandLine } from '#src/conditions/step.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { PATH_LINE } from './look.ts';
@@ -6,21 +6,21 @@ import { PATH_LINE } from './look.ts';
 export interface HostFile {
   readonly path: string;
   readonly text: string;
-  /** As chmod takes it: `600`. */
+  /** The mode in chmod's format, such as `600`. */
   readonly mode: string;
-  /** The text that this one may replace. */
+  /** The existing content that this file is allowed to replace. */
   readonly instead?: string;
 }
 
-/** `left`: not written, as another file on that host is not the cluster's. */
+/** `left` means that the file was not written because a different file on that host has conflicting content. */
 export type Placed = 'written' | 'same' | 'other' | 'left';
 
 const WITHIN: Millis = 60_000;
 const END = 'END-OF-FILE';
 
 /**
- * Writes the files where they are missing. What a host has stays: if any is `other`, none is written. Nobody sees half of
- * a file, and an interrupt waits until all are there. Rejects with HostError in the host's words.
+ * Writes the missing files. If any existing file differs (`other`), none is written. Each file appears atomically, and
+ * an interrupt does not stop the script halfway. Rejects with a HostError that contains the host's error message.
  */
 export async function placeFiles(
   shell: Shell,
@@ -32,7 +32,7 @@ export async function placeFiles(
   return new Map([...placed].map(([, how, path = '']) => [path, how as Placed]));
 }
 
-/** The files of these paths that the host has, in their order. Rejects with HostError. */
+/** Reads those of the files that exist on the host, in the given order. Rejects with HostError. */
 export async function fetchFiles(shell: Shell, paths: readonly string[]): Promise<readonly HostFile[]> {
   const each = paths
     .map(quoted)
@@ -53,7 +53,7 @@ export async function fetchFiles(shell: Shell, paths: readonly string[]): Promis
 }
 
 function placing(files: readonly HostFile[]): string {
-  const folders = new Set(files.map(({ path }) => path.slice(0, path.lastIndexOf('/'))));
+  const directories = new Set(files.map(({ path }) => path.slice(0, path.lastIndexOf('/'))));
   const all = files.map(({ path }) => quoted(path)).join(' ');
   const drafts = files.flatMap(({ path }) => [quoted(`${path}.new`), quoted(`${path}.old-text`)]).join(' ');
   const written = files.map(
@@ -67,9 +67,9 @@ set -eu
 umask 077
 trap '' HUP INT TERM PIPE
 trap 'rm -f ${drafts.replaceAll("'", `'"'"'`)}' EXIT
-mkdir -p ${[...folders].map(quoted).join(' ')}
+mkdir -p ${[...directories].map(quoted).join(' ')}
 ${written.join('')}sync
-# Whoever has asked may be gone.
+# The caller may have disconnected.
 say() { echo "$@" || :; }
 other=
 is_free() { [ ! -e "$1" ] || { [ -e "$1.old-text" ] && cmp -s "$1.old-text" "$1"; }; }
@@ -85,7 +85,7 @@ done
 sync`;
 }
 
-/** Shell lines that write a text, whatever it holds. */
+/** Shell commands that write arbitrary text to a file. */
 function write(path: string, text: string): string {
   const lines = (
     Buffer.from(text)

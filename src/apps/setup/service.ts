@@ -1,14 +1,14 @@
-/** The usual kinds of services, and how each is written into cluster.xml: what starts first stands first. Pure. */
+/** The common kinds of services and their cluster.xml definitions, with the resources in start order. */
 import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
 
-/** What a service is made of; each part is optional, and any may go together. */
+/** The resources of a service. All are optional and can be combined. */
 export interface ServiceParts {
-  /** A resource of DRBD, whose device holds the file system. */
+  /** The DRBD resource whose device holds the file system. */
   readonly drbd: string | undefined;
   readonly fileSystem: FileSystem | undefined;
-  /** For clients; with the length of its network or without. */
+  /** The address for clients, with an optional prefix length. */
   readonly address: string | undefined;
-  /** Of systemd, without `.service`. */
+  /** A systemd unit name without `.service`. */
   readonly unit: string | undefined;
 }
 
@@ -23,18 +23,18 @@ export type ServicePart = 'address' | 'fileSystem' | 'unit';
 export interface ServiceKind {
   readonly word: string;
   readonly summary: string;
-  /** The part without which it is none. */
+  /** The required part. */
   readonly needs: ServicePart;
-  /** Parts that most have beside it. */
+  /** Optional parts that most services of this kind have. */
   readonly offers: readonly ServicePart[];
-  /** Units that are such a service; none for a kind without one. */
+  /** Matches the units that typically provide this kind of service. */
   readonly units: RegExp;
 }
 
 const NO_UNIT = /^$/;
 
 export const SERVICE_KINDS: readonly ServiceKind[] = [
-  { word: 'address', summary: 'an address that moves', needs: 'address', offers: [], units: NO_UNIT },
+  { word: 'address', summary: 'a floating IP address', needs: 'address', offers: [], units: NO_UNIT },
   { word: 'filesystem', summary: 'a file system', needs: 'fileSystem', offers: ['address'], units: NO_UNIT },
   {
     word: 'web',
@@ -48,13 +48,13 @@ export const SERVICE_KINDS: readonly ServiceKind[] = [
     summary: 'a database',
     needs: 'unit',
     offers: ['address', 'fileSystem'],
-    // On Debian, postgresql.service is only the sum of its clusters.
+    // On Debian, postgresql.service only groups the PostgreSQL clusters.
     units:
       /^(?:postgresql@.+|postgresql(?:-\d+)?|mariadb|mysqld?|redis(?:-server)?|valkey(?:-server)?|mongod|slapd)$/,
   },
 ];
 
-/** The lines of its `<service>`. */
+/** The lines of the `<service>` element. */
 export function serviceLines(
   name: string,
   parts: ServiceParts,
@@ -74,7 +74,7 @@ export function serviceLines(
           device: fileSystem.device,
           mountpoint: fileSystem.mountpoint,
           fstype: fileSystem.type,
-          // Else one forgotten shell in that folder keeps the service from moving.
+          // Otherwise a forgotten shell in that directory would prevent the service from moving.
           force_unmount: 'yes',
         }),
     address === undefined ? undefined : part('ip', { address }),

@@ -1,4 +1,4 @@
-/** Tries out fence devices from this host, without a daemon and without switching anything. */
+/** Tests fence devices from this host, without a daemon and without changing any power state. */
 import type { FenceTestResult } from '#src/api/types/commands.ts';
 import { fenceTestResult } from '#src/cluster/fence-devices/fence-test-report.ts';
 import { ownIdentity } from '#src/cluster/fence-devices/own-identity.ts';
@@ -15,7 +15,7 @@ export type TriedBmc = Pick<DeviceTest, 'ok' | 'why' | 'power' | 'right' | 'priv
 
 const TIMEOUT: Millis = 30_000;
 
-/** Tries the devices of a node from this host alone, `self`. Never rejects; bounded by the devices' timeouts. */
+/** Tests a node's devices from this host, `self`. It never rejects, and is bounded by the devices' timeouts. */
 export async function testFromHere(
   ports: TryPorts,
   { nodes }: Pick<ClusterConfig, 'nodes'>,
@@ -27,11 +27,11 @@ export async function testFromHere(
     tests.push(await testDevice({ ...ports, log: NO_LOG }, listed, node.name));
   const own = nodes.find(({ name }) => name === self);
   const known = own === undefined ? [] : [{ node: own.name, ...(await ownIdentity(ports)) }];
-  // Whether the node is up can't be told without a daemon.
+  // Without a daemon, it is unknown whether the node is up.
   return fenceTestResult({ node: node.name, up: false, from: [{ from: self ?? 'this host', tests }], known });
 }
 
-/** Tries what an administrator has typed for a node's BMC, before it stands in any file. */
+/** Tests the BMC settings that the administrator entered, before they are written to a file. */
 export async function tryBmc(ports: TryPorts, node: string, bmc: BmcAnswers): Promise<TriedBmc> {
   const { agent, password } = bmc;
   const { name: _name, agent: _agent, password_script: _script, ...others } = deviceAttributes(node, bmc);

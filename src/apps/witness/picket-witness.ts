@@ -1,6 +1,6 @@
 /**
- * picket-witness: runs on a host that is no node of the cluster and gives its vote to one side when the nodes lose each
- * other. It starts nothing, fences nobody and is a member of nothing.
+ * picket-witness: runs on a host outside the cluster, and gives its vote to one side when the nodes lose contact. It
+ * does not start services, fence nodes or become a member.
  */
 import { parseArgs } from 'node:util';
 import { harmless } from '#src/config/harmless.ts';
@@ -15,18 +15,18 @@ import { VERSION } from '#src/wire/version.ts';
 
 const USAGE = `usage: picket-witness --cluster NAME [options]
 
-  --cluster NAME    the name in cluster.xml
+  --cluster NAME    the cluster name in cluster.xml
   --key FILE        the cluster's key file (default /etc/picket/authkey)
   --listen ADDRESS  an IP address of this host, or 0.0.0.0 or :: for all (default 0.0.0.0)
-  --port PORT       UDP (default 694)
-  --state FOLDER    whose the vote is (default /var/lib/picket-witness)
+  --port PORT       UDP port (default 694)
+  --state DIR       directory that stores the current vote (default /var/lib/picket-witness)
   --version
   --help
 
-In cluster.xml: <witness address="AN ADDRESS OF THIS HOST" port="694"/>. One witness serves one cluster.
+Add <witness address="AN ADDRESS OF THIS HOST" port="694"/> to cluster.xml. Each witness serves one cluster.
 `;
 
-/** EX_CONFIG of sysexits(3): systemd does not try again until somebody has changed something. */
+/** EX_CONFIG from sysexits(3). systemd does not restart the witness, because an operator must fix the problem. */
 const EXIT_CONFIG = 78;
 
 interface Settings {
@@ -59,8 +59,9 @@ function settings(): Settings {
       process.exit(0);
     }
     const port = Number(values.port);
-    if (!Number.isInteger(port) || port < 1 || port > 65_535) throw new Error('--port must be 1 to 65535');
-    if (values.cluster === undefined) throw new Error('--cluster is missing');
+    if (!Number.isInteger(port) || port < 1 || port > 65_535)
+      throw new Error('--port must be between 1 and 65535');
+    if (values.cluster === undefined) throw new Error('--cluster is required');
     const { cluster, key, state, listen } = values;
     return { cluster, key, state, local: { host: listen, port } };
   } catch (error) {
@@ -91,7 +92,7 @@ async function run({ cluster, key, state, local }: Settings, host: Host): Promis
   const socket: DatagramSocket = await datagrams.open(
     local,
     (packet, from) => void answerTo(packet, from),
-    (error) => log.debug({ error: error.message }, 'an answer could not be sent'),
+    (error) => log.debug({ error: error.message }, 'cannot send a response'),
   );
   const members = stored.vote?.members ?? [];
   log.info({ cluster, ...local, members }, 'picket-witness is ready');

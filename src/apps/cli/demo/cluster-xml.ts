@@ -1,4 +1,4 @@
-/** Writes the cluster.xml of clusters made on the spot: the demo's, the benchmarks' and the integration tests'. */
+/** Generates cluster.xml for the temporary clusters of the demo, the benchmarks and the integration tests. */
 
 export interface GeneratedCluster {
   readonly name: string;
@@ -7,9 +7,9 @@ export interface GeneratedCluster {
   readonly keyFile: string;
   readonly port: number;
   readonly timing: Timing;
-  /** Attributes of <fence_daemon>; a comment may stand above it. */
+  /** The <fence_daemon> element, optionally preceded by a comment. */
   readonly fenceDaemon: string;
-  /** The element <rm> with all that stands in it. */
+  /** The <rm> element and its contents. */
   readonly rm: string;
 }
 
@@ -23,9 +23,9 @@ export interface Timing {
 
 export interface GeneratedNode {
   readonly name: string;
-  /** IP addresses, one per link; the links are called lan0, lan1 ... */
+  /** One IP address per link. The links are named lan0, lan1 and so on. */
   readonly ips: readonly string[];
-  /** Attributes of its fence device, `agent` among them; or its methods, in the order in which they are tried. */
+  /** The attributes of the node's fence device, including `agent`, or its fence methods in order. */
   readonly fence: Attributes | readonly GeneratedMethod[];
 }
 
@@ -34,11 +34,11 @@ type Attributes = Readonly<Record<string, string>>;
 export interface GeneratedMethod {
   readonly name: string;
   readonly lines: readonly {
-    /** Name of the device: unique in the file, except in lines that mean the same device. */
+    /** Lines with the same device name refer to the same device. */
     readonly device: string;
     /** Attributes of the `<device>` itself: `action`, `port` ... */
     readonly line: Attributes;
-    /** Attributes of the `<fencedevice>`, `agent` among them. */
+    /** Attributes of the `<fencedevice>`, including `agent`. */
     readonly fence: Attributes;
   }[];
 }
@@ -74,7 +74,7 @@ ${methods.join('\n')}
     </clusternode>`;
 }
 
-/** The text of the file; unless methods are given, each node has one with one device of its own, called power-NODE. */
+/** Unless methods are given, each node gets one method with its own device, named power-NODE. */
 export function clusterXml(cluster: GeneratedCluster): string {
   const { nodes } = cluster;
   const links = (nodes[0]?.ips ?? []).map((_, link) => `<link name="lan${link}"/>`);

@@ -1,6 +1,6 @@
 /**
- * A cluster of daemons on this machine in a folder of its own, with a guard that ends all of it when its owner ends, in
- * whatever way. Used by the demo and by the benchmarks; needs neither root nor anything but Node.
+ * A cluster of daemons in a temporary directory, for the demo and the benchmarks. A guard process cleans up however
+ * the owner exits. It requires only Node.js, and does not need root.
  */
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -19,7 +19,7 @@ import { FOLDER_PREFIX } from './power.ts';
 export interface Cluster {
   readonly folder: string;
   readonly nodes: readonly LocalNode[];
-  /** Ends everything and removes the folder; resolves when that is done. */
+  /** Kills all processes and removes the directory. */
   end(): Promise<void>;
 }
 
@@ -27,25 +27,25 @@ export interface ClusterOptions extends DaemonChoice {
   readonly name: string;
   readonly nodes: readonly string[];
   readonly timing: Timing;
-  /** The element <fence_daemon>. */
+  /** The <fence_daemon> element. */
   readonly fenceDaemon: string;
-  /** The element <rm>, for a cluster in this folder. */
+  /** Returns the <rm> element for a cluster in the given directory. */
   readonly rm: (folder: string) => string;
-  /** The text of the fence agent's script, around the command that does the work. */
+  /** Returns the fence agent script that wraps the given command. */
   readonly wrapAgent?: (command: string, folder: string) => string;
 }
 
-// Agents run with a plain environment, so it names the Node that runs us.
+// Agents run with a minimal environment, so the command includes the full path of Node.js.
 const AGENT = commandLine({ command: [process.execPath, programFile('cli/demo/fence-demo')] });
 const plainAgent = (command: string): string => `#!/bin/sh\nexec ${command} "$@"\n`;
 
-/** Makes the folder, the key, the fence agent and cluster.xml; starts no daemon yet. */
+/** Creates the directory, the key, the fence agent and cluster.xml, but does not start any daemon. */
 export async function prepareCluster(
   options: ClusterOptions,
   ports: Pick<Host, 'clock' | 'random'>,
 ): Promise<Cluster> {
   const addresses = await findAddresses(options.nodes.length, ports.random);
-  // The path of a Unix socket holds 107 characters at most.
+  // The path of a Unix socket is limited to 107 characters.
   const folder = mkdtempSync(join(tmpdir().length > 60 ? '/tmp' : tmpdir(), FOLDER_PREFIX));
   const guard = spawn(
     '/bin/sh',
@@ -117,12 +117,12 @@ function freeTcp(ip: string, port: number): Promise<boolean> {
 }
 
 /**
- * Finds free loopback addresses and a free port, so that any number of demos can run at once. Two links for `nodes` nodes
- * in 127.0.0.0/8. Rejects when twenty choices were all taken.
+ * Finds a free port, and free addresses in 127.0.0.0/8 for two links, so that several demos can run concurrently.
+ * Rejects after 20 unsuccessful attempts.
  */
 async function findAddresses(nodes: number, random: Random): Promise<Addresses> {
   for (let attempt = 0; attempt < 20; attempt++) {
-    const port = 20_000 + random.below(10_000); // below the ports that the system hands out by itself
+    const port = 20_000 + random.below(10_000); // below the ephemeral port range
     const net = 1 + random.below(250);
     const ips = [0, 1].map((link) =>
       Array.from({ length: nodes }, (_, index) => `127.${net}.${link}.${index + 1}`),

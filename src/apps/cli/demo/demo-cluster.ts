@@ -4,10 +4,10 @@ import type { ClusterOptions } from './cluster.ts';
 export const KEEPALIVE_MS = 200;
 export const DEADTIME_MS = 1_000;
 
-/** The node that dies, and the one that takes over. */
+/** The node that fails, and the node that takes over. */
 export const NODES = ['node1', 'node2'] as const;
 
-/** The services in the order in which the scenario shows them; each is a tree of resources. */
+/** The services in display order. */
 export const SERVICES = ['service:shop', 'service:mail', 'service:files'] as const;
 
 const domain = (name: string, first: string, second: string): string =>
@@ -20,7 +20,7 @@ const RM = `  <rm auto_failback="on" failback_delay="1s">
 ${domain('prefer-node1', 'node1', 'node2')}
 ${domain('prefer-node2', 'node2', 'node1')}
     </failoverdomains>
-    <!-- A parent starts before its children and stops after them; brothers start from top to bottom. -->
+    <!-- A parent starts before its children and stops after them. Siblings start from top to bottom. -->
     <service name="shop" domain="prefer-node1" recovery="restart">
       <process name="shop-disk" command="sleep 1000001">
         <process name="shop-database" command="sleep 1000002"/>
@@ -39,10 +39,10 @@ ${domain('prefer-node2', 'node2', 'node1')}
     </service>
   </rm>`;
 
-const FENCE_DAEMON = `<!-- fence_delay: when two nodes lose sight of each other, the one that runs less waits this long before it shoots, so that
-       exactly one survives. These two share one machine, no link between them can break, and you want to see the fence at
-       once: 0. fence_loop_limit: here a node that was fenced often may come back all the same. Leave both out in a real
-       cluster. -->
+const FENCE_DAEMON = `<!-- fence_delay: when two nodes lose contact, the one with the lower fencing priority waits this long, so that
+exactly one survives. It is 0 here because both nodes share one machine and their links cannot fail.
+fence_loop_limit: 0 lets a node rejoin however often it was fenced. Omit both attributes in a real
+cluster. -->
   <fence_daemon fence_delay="0" fence_loop_limit="0"/>`;
 
 export const DEMO_CLUSTER: ClusterOptions = {

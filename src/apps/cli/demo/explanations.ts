@@ -1,4 +1,4 @@
-/** The demo's texts around its events: introduction, final table, and how to look around. Pure. */
+/** The explanatory text of the demo: the introduction, the final table, and commands to try. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -10,11 +10,11 @@ import type { DemoOutcome } from './outcome.ts';
 
 const [VICTIM, SURVIVOR] = NODES;
 
-export const OPENING = (folder: string): string =>
-  `Picket demo: a cluster of two nodes, ${VICTIM} and ${SURVIVOR}, with three services, on this one machine.
-Each node is a real daemon. Its heartbeats go over loopback addresses, its services are processes, and its fence device, which would cut a real machine's power, is a program that kills all of them.
-All files are in ${folder} and go when the demo ends. Ctrl-C ends it at any time.
-In the lines below, BY is the node that tells.`;
+export const OPENING = (directory: string): string =>
+  `Picket demo: a cluster with two nodes, ${VICTIM} and ${SURVIVOR}, and three services, all on this machine.
+  Each node is a real daemon. Heartbeats use loopback addresses, and the services are ordinary processes. Instead of cutting the power, the fence device kills all of a node's processes.
+  All files are in ${directory} and are removed when the demo exits. Press Ctrl-C to stop at any time.
+  In the output below, BY is the node that reported the event.`;
 
 export interface Act {
   readonly title: string;
@@ -22,21 +22,21 @@ export interface Act {
 }
 
 export const FORMING: Act = {
-  title: '1. The cluster forms, services start in order',
-  explanation: `Both nodes boot, hear each other and agree on a view: who is a member. Its coordinator says what starts where; a service is a tree of resources and starts from the root. Times count from the boot.`,
+  title: '1. The cluster forms and starts its services',
+  explanation: `Both nodes boot, exchange heartbeats and agree on a view, which is the list of members. The coordinator decides where each service runs. A service is a tree of resources that starts from the root. Times are relative to the boot.`,
 };
 
 export const DYING: Act = {
-  title: `2. ${VICTIM} loses its power`,
-  explanation: `SIGKILL for all it runs: no leave announcement, no stopped services. ${SURVIVOR} may start them only when ${VICTIM} is confirmed off. Times count from the kill; a node counts as dead when nothing was heard of it for ${DEADTIME_MS} ms (deadtime).`,
+  title: `2. ${VICTIM} loses power`,
+  explanation: `All processes on ${VICTIM} are killed with SIGKILL, so it cannot stop its services or leave cleanly. ${SURVIVOR} may start them only after ${VICTIM} is confirmed off. A node is declared dead after ${DEADTIME_MS} ms without a heartbeat (deadtime). Times are relative to the kill.`,
 };
 
 export const RETURNING: Act = {
-  title: `3. ${VICTIM} comes back`,
-  explanation: `The fence has powered it on again: ${VICTIM} boots, joins, and gets back the services that prefer it, one after the other. Times still count from the kill.`,
+  title: `3. ${VICTIM} rejoins`,
+  explanation: `The fence device has powered ${VICTIM} on again. It boots and rejoins, and the services that prefer it move back one at a time. Times are still relative to the kill.`,
 };
 
-/** Where the services ended up, and how long they were away. */
+/** The final location of each service, and how long its failover and failback took. */
 export function endingTable(
   status: StatusDocument,
   result: DemoOutcome,
@@ -53,13 +53,13 @@ export function endingTable(
   return columns(cells, Number.POSITIVE_INFINITY, 2);
 }
 
-/** The measured times in words; all count from the kill. */
+/** Summarizes the measured times, which are relative to the kill. */
 export function endingText({ ok, ...result }: DemoOutcome): string {
   const last = Math.max(...Object.values(result.startedMs));
   const order = ok
     ? 'Nothing started before the fence was confirmed.'
-    : 'A service started before the fence was confirmed: that must never happen. Please report it.';
-  return `${VICTIM} was declared dead ${result.detectedMs} ms after the kill (deadtime ${result.deadtimeMs} ms, counted from its last heartbeat), confirmed off after ${result.fencedMs} ms, and everything it ran was up on ${SURVIVOR} after ${last} ms. ${order}`;
+    : 'A service started before the fence was confirmed. This must never happen, so please report it as a bug.';
+  return `${VICTIM} was declared dead ${result.detectedMs} ms after the kill (deadtime is ${result.deadtimeMs} ms from its last heartbeat) and confirmed off after ${result.fencedMs} ms. All of its services were running on ${SURVIVOR} after ${last} ms. ${order}`;
 }
 
 /** How to use the CLI with the demo's cluster. */

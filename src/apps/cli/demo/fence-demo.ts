@@ -1,7 +1,7 @@
 /**
- * A fence agent for nodes that are folders (power.ts): speaks the protocol of the fence-agents project, so Picket
- * treats it like any other. Parameters on standard input, one `key=value` a line: `action`, `port` (the node), `folder`
- * (holds one folder per node). Exit codes: 0 done or on, 2 off, 1 failed.
+ * A fence agent for demo nodes (see power.ts) that implements the standard fence-agents protocol. It reads one
+ * `key=value` per line from standard input: `action`, `port` (the node) and `folder` (the parent of the nodes'
+ * directories). The exit code is 0 for success or on, 2 for off, and 1 for a failure.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,11 +12,11 @@ import { cutPower, processesOf } from './power.ts';
 
 const METADATA = `<?xml version="1.0" ?>
 <resource-agent name="fence_demo" shortdesc="Power switch for nodes that are processes on this machine">
-<longdesc>Ends every process of a node of picket's demo.</longdesc>
+<longdesc>Kills every process of a Picket demo node.</longdesc>
 <parameters>
 <parameter name="action" required="1"><content type="string" default="reboot"/><shortdesc>Fencing action</shortdesc></parameter>
 <parameter name="port" required="1"><content type="string"/><shortdesc>Name of the node</shortdesc></parameter>
-<parameter name="folder" required="1"><content type="string"/><shortdesc>Folder that holds one folder per node</shortdesc></parameter>
+<parameter name="folder" required="1"><content type="string"/><shortdesc>Directory with one subdirectory per node</shortdesc></parameter>
 </parameters>
 <actions>
 <action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
@@ -25,7 +25,7 @@ const METADATA = `<?xml version="1.0" ?>
 </resource-agent>
 `;
 
-/** Content of the power file: another each time, so that whoever boots the node sees that the button was pressed. */
+/** The content of the power file differs each time, so that the demo can detect every power-on. */
 const powerOn = (random: Random): string => `on ${Buffer.from(random.bytes(8)).toString('hex')}\n`;
 
 export type Parameters = ReadonlyMap<string, string>;
@@ -43,44 +43,44 @@ function needed(parameters: Parameters, name: string): string {
   return value;
 }
 
-/** Carries the action out; returns the exit code. */
+/** Executes the action and returns the exit code. */
 export async function act(
   parameters: Parameters,
   { clock, random }: Pick<Host, 'clock' | 'random'>,
-  say: (line: string) => void,
+  output: (line: string) => void,
 ): Promise<number> {
   const action = parameters.get('action') ?? parameters.get('option') ?? 'reboot';
   if (action === 'metadata') {
-    say(METADATA);
+    output(METADATA);
     return 0;
   }
   const node = needed(parameters, 'port');
-  const folder = join(needed(parameters, 'folder'), node);
-  const power = join(folder, 'power');
+  const directory = join(needed(parameters, 'folder'), node);
+  const power = join(directory, 'power');
   switch (action) {
     case 'status':
     case 'monitor': {
-      const on = readFileSync(power, 'utf8').startsWith('on') || processesOf(folder).length > 0;
-      say(`Status: ${on ? 'ON' : 'OFF'}`);
+      const on = readFileSync(power, 'utf8').startsWith('on') || processesOf(directory).length > 0;
+      output(`Status: ${on ? 'ON' : 'OFF'}`);
       return on ? 0 : 2;
     }
     case 'off':
     case 'reboot':
-      await cutPower(folder, clock);
-      writeFileSync(power, 'off\n'); // not before: this is the proof
+      await cutPower(directory, clock);
+      writeFileSync(power, 'off\n'); // This is the proof of the fence, so it must not be written earlier.
       if (action === 'reboot') writeFileSync(power, powerOn(random));
-      say(`Success: ${action === 'off' ? 'Powered OFF' : 'Rebooted'}`);
+      output(`Success: ${action === 'off' ? 'Powered OFF' : 'Rebooted'}`);
       return 0;
     case 'on':
       writeFileSync(power, powerOn(random));
-      say('Success: Powered ON');
+      output('Success: Powered ON');
       return 0;
     case 'list':
     case 'validate-all':
-      say(`${node},`);
+      output(`${node},`);
       return 0;
     default:
-      throw new Error(`action ${action} is not known`);
+      throw new Error(`unknown action ${action}`);
   }
 }
 

@@ -1,9 +1,9 @@
-/** Chooses and formats the events that the demo shows: once each, in order, though every node reports them. Pure. */
+/** Selects and formats the demo's events. Each is shown once and in order, although every node reports it. */
 import type { Millis } from '#src/host/ports.ts';
 import { columns, type Paint, type Palette } from '#src/views/columns.ts';
 import type { Seen } from './observer.ts';
 
-/** Events that a newcomer should see, with their colours. All others are left to `picket events`. */
+/** The events that matter to a new user, with their colors. `picket events` shows the rest. */
 const SHOWN: Readonly<Record<string, keyof Palette>> = {
   kill: 'bad',
   'peer.up': 'dim',
@@ -33,26 +33,26 @@ const TIME_WIDTH = '+99999 ms'.length;
 const NAME_WIDTH = Math.max(...Object.keys(SHOWN).map((name) => name.length));
 
 export interface Narrator {
-  /** Takes an event; one of the next calls of `due` returns its lines. */
+  /** Queues an event for a later call of `due`. */
   hear(seen: Seen): void;
   /**
-   * Lines for the events up to `until` (wall-clock ms) that were not returned yet, in order of time; without `until`
-   * for all of them. An event that two nodes report is returned once.
+   * Returns the lines for the queued events up to `until` (wall-clock ms; default: all), in chronological order.
+   * An event that two nodes report is returned once.
    */
   due(until?: Millis): readonly string[];
-  /** Whether events wait for a call of `due`. */
+  /** Whether any events are queued. */
   readonly waiting: boolean;
-  /** Counts times from `since` (wall-clock ms); earlier events are not shown any more. */
+  /** Makes times relative to `since` (wall-clock ms), and hides earlier events. */
   countFrom(since: Millis): void;
   /** Headings of the columns. */
   readonly head: string;
 }
 
-/** `nodes`: all that report events. `width`: columns of the terminal, Infinity for no wrapping. */
+/** `nodes` lists all nodes that report events. `width` is the terminal width, or Infinity to disable wrapping. */
 export function narrator(paint: Palette, nodes: readonly string[], width: number): Narrator {
-  const told = new Map<string, Millis>();
+  const lastShown = new Map<string, Millis>();
   const byWidth = Math.max(...nodes.map((node) => node.length));
-  let heard: readonly Seen[] = [];
+  let queued: readonly Seen[] = [];
   let start: Millis = 0;
 
   function row(time: string, by: string, name: string, text: string, named: Paint): readonly string[] {
@@ -69,38 +69,38 @@ export function narrator(paint: Palette, nodes: readonly string[], width: number
     const style = SHOWN[event.name];
     if (style === undefined || event.at < start) return [];
     const key = identity({ event, by });
-    // Two nodes report the same event within moments; later it has happened again.
-    if (event.at - (told.get(key) ?? -Infinity) < SAME_MS) return [];
-    told.set(key, event.at);
+    // Two nodes report the same event at almost the same time. A later report is a new occurrence.
+    if (event.at - (lastShown.get(key) ?? -Infinity) < SAME_MS) return [];
+    lastShown.set(key, event.at);
     return row(relative(event.at - start), by, event.name, event.message, paint[style]);
   }
 
   return {
     hear(seen) {
-      heard = [...heard, seen];
+      queued = [...queued, seen];
     },
     due(until = Infinity) {
-      const now = heard.filter(({ event }) => event.at <= until);
-      heard = heard.filter(({ event }) => event.at > until);
+      const now = queued.filter(({ event }) => event.at <= until);
+      queued = queued.filter(({ event }) => event.at > until);
       return now.toSorted((a, b) => a.event.at - b.event.at).flatMap(line);
     },
     get waiting() {
-      return heard.length > 0;
+      return queued.length > 0;
     },
     countFrom(since) {
       start = since;
     },
-    head: row('TIME', 'BY', 'EVENT', 'WHAT HAPPENED', (text) => text).join('\n'),
+    head: row('TIME', 'BY', 'EVENT', 'MESSAGE', (text) => text).join('\n'),
   };
 }
 
-/** Key of an event. Nodes report one event in the same words; but a node's view of a peer is its own. */
+/** Identifies an event. All nodes use the same message for it, but `peer.*` events are specific to their reporter. */
 function identity({ event, by }: Seen): string {
   const own = event.name.startsWith('peer.') ? by : '';
   return [event.name, own, event.message].join('|');
 }
 
-/** `+12 ms`; in seconds where that would not fit any more. */
+/** `+12 ms`, or seconds if that would not fit. */
 function relative(ms: Millis): string {
   const whole = `+${Math.round(ms)} ms`;
   return whole.length <= TIME_WIDTH ? whole : `+${(ms / 1000).toFixed(1)} s`;

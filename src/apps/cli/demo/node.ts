@@ -1,4 +1,4 @@
-/** A node on this machine: a daemon in a process group of its own, and a folder as its disk and its power switch. */
+/** A demo node: a daemon in its own process group, with a directory that serves as its disk and power switch. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,11 +10,11 @@ export interface LocalNode {
   readonly name: string;
   readonly folder: string;
   readonly socket: string;
-  /** Boots the node: an empty run folder, a new boot id, the daemon. `ended` is called when that daemon has ended. */
+  /** Boots the node with an empty runtime directory and a new boot ID. Calls `ended` when the daemon exits. */
   start(ended?: (how: string) => void): void;
-  /** Cuts the node's power: SIGKILL for everything it runs. Resolves with the time just before, ms since 1970. */
+  /** Simulates a power loss by killing all of the node's processes. Resolves with the preceding wall-clock time. */
   kill(): Promise<number>;
-  /** Whether the power was switched on since the last `start`, as fencing with `reboot` does: time to boot. */
+  /** Whether the node was powered on since the last `start`, as by a `reboot` fence, and must now be booted. */
   switchedOn(): boolean;
   /** The daemon's process id while it runs. */
   pid(): number | undefined;
@@ -24,11 +24,11 @@ export interface LocalNode {
 
 export interface DaemonChoice {
   readonly logLevel?: string;
-  /** The command in place of this installation's picketd. */
+  /** A command to run instead of the installed picketd. */
   readonly command?: readonly string[];
 }
 
-/** `parent` holds cluster.xml and one folder per node. */
+/** `parent` contains cluster.xml and one directory per node. */
 export function localNode(
   parent: string,
   name: string,
@@ -55,12 +55,12 @@ export function localNode(
       if (!readText(power).startsWith('on')) writeFileSync(power, 'on\n');
       button = readText(power);
       const out = openSync(log, 'a');
-      const words = Object.entries({
+      const settings = Object.entries({
         ...options,
         'boot-id-file': join(folder, 'boot-id'),
         'log-level': logLevel,
       });
-      daemon = spawn(program, [...first, ...words.flatMap(([key, value]) => [`--${key}`, value])], {
+      daemon = spawn(program, [...first, ...settings.flatMap(([key, value]) => [`--${key}`, value])], {
         cwd: '/',
         detached: true,
         stdio: ['ignore', out, out],

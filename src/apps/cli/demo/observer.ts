@@ -1,4 +1,4 @@
-/** Follows the events of all demo nodes at once, and lets the scenario wait for them, never for ever. */
+/** Follows the events of all demo nodes, and lets the scenario wait for them with a timeout. */
 
 import { createControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -13,12 +13,12 @@ export interface Seen {
 
 export interface Observer {
   readonly all: readonly Seen[];
-  /** Follows this boot of the node, from its first event on; call it after each `start`. */
+  /** Follows the node's events since its boot. Call this after each `start`. */
   attach(node: LocalNode): void;
   onSeen(listener: (seen: Seen) => void): void;
-  /** Resolves as soon as `found` returns something, at once or after a later event; rejects after `deadline` ms. */
+  /** Resolves as soon as `found` returns a value, now or after a later event. Rejects after `deadline` ms. */
   until<T>(what: string, deadline: Millis, found: () => T | undefined): Promise<T>;
-  /** Aborted by `close`: other waits of the scenario end then, too. */
+  /** Aborted by `close`, so that the scenario's other waits end too. */
   readonly closed: AbortSignal;
   /** Stops following, and rejects every wait with the reason. */
   close(reason?: string): void;
@@ -43,13 +43,13 @@ export function observe(clock: Clock): Observer {
       };
       try {
         await client.follow(options, (event) => {
-          if (event.at < began) return; // kept from an earlier boot
+          if (event.at < began) return; // The event is from an earlier boot.
           const seen = { event, by: node.name };
           all.push(seen);
           for (const listener of listeners) listener(seen);
         });
       } catch {
-        // The node is not up yet, or gone: the wait for its events reports what is missing.
+        // The node is down or still starting. The wait for its events reports the failure.
       }
       if (!connected) await pause(clock, RETRY_MS, ending.signal);
     }
@@ -66,10 +66,10 @@ export function observe(clock: Clock): Observer {
       return new Promise((resolve, reject) => {
         const finish = (): void => {
           stopTimer();
-          listeners.delete(look);
+          listeners.delete(check);
           ending.signal.removeEventListener('abort', giveUp);
         };
-        const look = (): void => {
+        const check = (): void => {
           const value = found();
           if (value === undefined) return;
           finish();
@@ -77,14 +77,14 @@ export function observe(clock: Clock): Observer {
         };
         const giveUp = (): void => {
           finish();
-          const why = ending.signal.aborted ? ending.signal.reason : `not within ${deadline / 1000} s`;
+          const why = ending.signal.aborted ? ending.signal.reason : `timed out after ${deadline / 1000} s`;
           reject(new Error(`${what}: ${why}`));
         };
         const stopTimer = clock.after(deadline, giveUp);
         ending.signal.addEventListener('abort', giveUp);
-        listeners.add(look);
+        listeners.add(check);
         if (ending.signal.aborted) giveUp();
-        look();
+        check();
       });
     },
     closed: ending.signal,

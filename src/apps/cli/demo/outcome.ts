@@ -1,4 +1,4 @@
-/** The times that the demo measured since the power went, taken from the events: they can't look better than those. */
+/** The demo's times since the power loss. They are derived from the events, so they always match the output. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { DEADTIME_MS, NODES } from './demo-cluster.ts';
 import type { Seen } from './observer.ts';
@@ -8,15 +8,15 @@ export interface DemoOutcome {
   readonly deadtimeMs: number;
   readonly detectedMs: number;
   readonly fencedMs: number;
-  /** When each service that the lost node ran was started on the other node, by its id. */
+  /** When each service of the lost node started on the peer, by service ID. */
   readonly startedMs: Readonly<Record<string, number>>;
-  /** When the same services were started on their own node again. */
+  /** When those services started on their original node again. */
   readonly failedBackMs: Readonly<Record<string, number>>;
 }
 
 const [VICTIM, SURVIVOR] = NODES;
 
-/** First event of that name, as the survivor reported it, at or after `since`. */
+/** The first matching event that the survivor reported at or after `since`. */
 function first(
   all: readonly Seen[],
   since: number,
@@ -28,7 +28,7 @@ function first(
   )?.event;
 }
 
-/** The outcome; undefined until everything in it has happened. `moved`: the services that the lost node ran. */
+/** Returns undefined until all steps have completed. `moved` lists the services of the lost node. */
 export function outcome(
   all: readonly Seen[],
   killed: number,
@@ -57,7 +57,7 @@ export function outcome(
   };
 }
 
-/** The event that the survivor has pressed the lost node's power button. */
+/** The event in which the survivor powers on the lost node. */
 export function poweredOn(all: readonly Seen[], since: number): ClusterEvent | undefined {
   return first(all, since, 'fence.powered-on', (event) => event.node === VICTIM);
 }

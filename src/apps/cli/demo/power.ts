@@ -1,15 +1,15 @@
 /**
- * The power switch of a demo node: finds and ends everything that runs "on" it.
+ * The power switch of a demo node, which finds and kills all of the node's processes.
  *
- * A demo node is a folder. A process belongs to it when its standard output or standard error is a file in that folder
- * (the daemon logs there, and so does every service it launches, in process groups of their own), when it is in a
- * process group or session led by such a process, or descends from one. Needs /proc, and no more rights than those of
- * the user who started the node.
+ * A demo node is a directory. A process belongs to the node if its standard output or standard error is a file in that
+ * directory, as is the case for the daemon and for every service that it launches. The descendants of such a process
+ * and the members of its process group or session also belong to the node. This requires /proc, and only the
+ * permissions of the user who started the node.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type Clock, pause } from '#src/host/ports.ts';
 
-/** Prefix of the name of every demo's folder; nothing else is ever removed. */
+/** The name prefix of every demo directory. No other directory is ever removed. */
 export const FOLDER_PREFIX = 'picket-demo-';
 
 interface Row {
@@ -19,7 +19,7 @@ interface Row {
   readonly session: number;
 }
 
-/** /proc/PID/stat; undefined for a process that is gone or a zombie: both run nothing. */
+/** Reads /proc/PID/stat. Returns undefined if the process has exited or is a zombie. */
 function readRow(pid: number): Row | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
@@ -31,28 +31,28 @@ function readRow(pid: number): Row | undefined {
   }
 }
 
-function marked(pid: number, folder: string): boolean {
+function marked(pid: number, directory: string): boolean {
   return ['fd/1', 'fd/2'].some((name) => {
     try {
-      return `${readlinkSync(`/proc/${pid}/${name}`)}/`.startsWith(`${folder}/`);
+      return `${readlinkSync(`/proc/${pid}/${name}`)}/`.startsWith(`${directory}/`);
     } catch {
-      return false; // gone, or another user's
+      return false; // The process has exited or belongs to another user.
     }
   });
 }
 
-/** Process ids of everything that runs on the node. Never the caller itself, nor init. */
-export function processesOf(folder: string): readonly number[] {
+/** The IDs of all processes on the node, except the caller and init. */
+export function processesOf(directory: string): readonly number[] {
   const rows = readdirSync('/proc')
     .map(Number)
     .filter((pid) => pid > 1 && pid !== process.pid)
     .map(readRow)
     .filter((row) => row !== undefined);
-  const found = new Set(rows.filter((row) => marked(row.pid, folder)).map((row) => row.pid));
+  const found = new Set(rows.filter((row) => marked(row.pid, directory)).map((row) => row.pid));
   for (let before = -1; before !== found.size; ) {
     before = found.size;
     const members = rows.filter((row) => found.has(row.pid));
-    // Only groups and sessions that a member leads: a shell's job control may share ours with others.
+    // Only groups and sessions led by a member are included, because a shell may share ours with unrelated processes.
     const groups = new Set(members.filter((row) => found.has(row.group)).map((row) => row.group));
     const sessions = new Set(members.filter((row) => found.has(row.session)).map((row) => row.session));
     for (const row of rows) {
@@ -63,20 +63,19 @@ export function processesOf(folder: string): readonly number[] {
 }
 
 /**
- * SIGKILL to everything on the node; resolves when nothing of it runs. Rejects after `deadline` ms, naming what is
- * left. Looks again until two looks in a row find nothing: a process caught in the middle of a fork leaves a child
- * behind.
+ * Kills all processes on the node and resolves when they are gone. Rejects with the remaining IDs after `deadline` ms.
+ * Two consecutive scans must find nothing, because a process that is killed during a fork leaves a child behind.
  */
-export async function cutPower(folder: string, clock: Clock, deadline = 5_000): Promise<void> {
+export async function cutPower(directory: string, clock: Clock, deadline = 5_000): Promise<void> {
   const end = clock.now() + deadline;
   for (let clean = 0; clean < 2; ) {
-    const left = processesOf(folder);
+    const left = processesOf(directory);
     clean = left.length === 0 ? clean + 1 : 0;
     for (const pid of left) {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // The process has ended by itself.
+        // The process has already exited.
       }
     }
     if (clean < 2 && clock.now() > end) throw new Error(`still running after SIGKILL: ${left.join(', ')}`);

@@ -1,4 +1,4 @@
-/** Prints the demo act by act as it happens. Each event waits a moment, so that an earlier one can come first. */
+/** Prints the demo as it runs. Events are delayed briefly so that they can be printed in chronological order. */
 import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { type Palette, wrap } from '#src/views/columns.ts';
 import type { Act } from './explanations.ts';
@@ -11,11 +11,11 @@ export interface Storyteller {
   note(name: string, at: Millis, message: string): void;
   /** Prints plain text, wrapped. */
   say(text: string): void;
-  /** Begins an act. Times count from `since` (wall-clock ms). */
+  /** Begins an act, with times relative to `since` (wall-clock ms). */
   open(act: Act, since: Millis): void;
-  /** Ends the act: resolves when all of its events are printed. */
+  /** Finishes the act, and resolves when all of its events are printed. */
   close(): Promise<void>;
-  /** Prints at once what is still held back. */
+  /** Prints all delayed events immediately. */
   flush(): void;
 }
 
@@ -29,29 +29,29 @@ export interface Stage {
   readonly nodes: readonly string[];
 }
 
-/** How long an event is held back: longer than any takes from a daemon to here. */
+/** The delay of an event, which is longer than its delivery from any daemon. */
 const HOLD_MS: Millis = 200;
-/** Longest line of prose: longer ones are hard to read. */
+/** Prose is wrapped at this width for readability. */
 const LONGEST_LINE = 100;
 
 export function storyteller({ clock, print, paint, width, nodes }: Stage): Storyteller {
   const lines = narrator(paint, nodes, width);
   let timer: Cancel | undefined;
 
-  function tell(until?: Millis): void {
+  function printUntil(until?: Millis): void {
     timer?.();
     timer = undefined;
     for (const line of lines.due(until)) print(line);
-    if (lines.waiting) timer = clock.after(HOLD_MS / 4, look);
+    if (lines.waiting) timer = clock.after(HOLD_MS / 4, printDue);
   }
 
-  function look(): void {
-    tell(clock.wall() - HOLD_MS);
+  function printDue(): void {
+    printUntil(clock.wall() - HOLD_MS);
   }
 
   function hear(seen: Seen): void {
     lines.hear(seen);
-    timer ??= clock.after(HOLD_MS, look);
+    timer ??= clock.after(HOLD_MS, printDue);
   }
 
   function prose(text: string): readonly string[] {
@@ -74,10 +74,10 @@ export function storyteller({ clock, print, paint, width, nodes }: Stage): Story
     },
     async close() {
       await pause(clock, HOLD_MS);
-      tell();
+      printUntil();
     },
     flush() {
-      tell();
+      printUntil();
     },
   };
 }

@@ -1,4 +1,4 @@
-/** `picket doctor` where no daemon answers: why, as far as this host shows it, and how it comes back. */
+/** `picket doctor` without a responding daemon: finds the cause on this host and suggests a fix. */
 import type { ControlError } from '#src/api/client-error.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -19,12 +19,12 @@ export async function findAlone(error: ControlError, now: Millis): Promise<reado
   ]);
   const node = (typeof checked === 'string' ? undefined : checked.node) ?? (await readHostname(files));
   const isDown = error.kind === 'no-daemon';
-  // A daemon that runs may have been given another file.
+  // A running daemon may have been started with a different file.
   const missing = isDown && typeof checked === 'string' ? [noFile(node, checked)] : [];
   const blocking = typeof checked === 'string' ? missing : fileFindings(node, checked);
   const isBlocked =
     isDown && blocking.some(({ severity, area }) => severity === 'error' && (area === 'key file' || !isKept));
-  // What keeps the daemon from starting comes before its start, which would fail again.
+  // Problems that prevent the daemon from starting are listed first, because a start would only fail again.
   return [
     ...(isBlocked ? sorted(blocking) : []),
     daemonFinding(node, error, host, isBlocked),
@@ -51,9 +51,11 @@ function fileFindings(node: string, { path, problems, key, config }: CheckedFile
   const { auth } = config.heartbeat;
   const other = config.nodes.find(({ name }) => name !== node)?.name;
   const copy = other === undefined ? ['picket', 'keygen', auth] : ['scp', `${other}:${auth}`, auth];
-  // Nobody here can tell whether the other nodes have one.
+  // This host cannot determine whether the other nodes have a key.
   const isNew = other !== undefined && key.steps.length === 0;
-  const more = isNew ? `; in a new cluster, where no node has one yet, make it: picket keygen ${auth}` : '';
+  const more = isNew
+    ? `; if this is a new cluster and no node has a key yet, generate one: picket keygen ${auth}`
+    : '';
   return [keyFinding(node, { ...key, summary: `${key.summary}${more}` }, asStep(copy, node)), ...found];
 }
 
@@ -65,7 +67,7 @@ function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, i
     return { ...about, text: error.summary, steps: [asStep(command, node)] };
   }
   const state = unit === undefined ? '' : ` (systemd: ${unit.state})`;
-  const first = isBlocked ? ', and does not start before the above is mended' : '';
+  const first = isBlocked ? ', and cannot start until the errors above are fixed' : '';
   const text = `picketd is not running${state}${first}`;
   const isDown = unit === undefined || unit.state === 'inactive' || unit.state === 'failed';
   const command = isDown ? 'systemctl start picket' : 'journalctl -u picket -n 50';

@@ -1,4 +1,4 @@
-/** `picket doctor` without a name: goes through everything, on all nodes, and names a command for what is wrong. */
+/** `picket doctor` without arguments: checks all nodes and suggests a command for each problem. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -17,10 +17,10 @@ import { palette, print, width } from '../terminal.ts';
 import { findAlone } from './alone.ts';
 import { hostHere } from './host.ts';
 
-/** libvirt of every node is asked about every guest, and so is the way to the others. */
-const GUESTS_WITHIN: Millis = 60_000;
+/** The check queries libvirt on every node about every guest, and tests the connections between the nodes. */
+const GUESTS_TIMEOUT_MS: Millis = 60_000;
 
-/** Exit code 0 when nothing is wrong; warnings are fine. */
+/** Returns exit code 0 if there are no errors. Warnings do not affect the exit code. */
 export async function doctorCommand(
   client: ControlClient,
   { json }: { readonly json?: boolean },
@@ -30,28 +30,28 @@ export async function doctorCommand(
   if (status instanceof ControlError) {
     const report = { findings: await findAlone(status, now), well: [] };
     const error = { kind: status.kind, error: status.message };
-    return tell(report, now, json === true, { ...error, nodes: [], guests: [] });
+    return printReport(report, now, json === true, { ...error, nodes: [], guests: [] });
   }
   const { report, guests } = await examine(client, status, now);
   const about = guests instanceof ControlError ? { nodes: [], guests: [] } : guests;
-  return tell(report, now, json === true, about);
+  return printReport(report, now, json === true, about);
 }
 
 export interface Examination {
-  /** The findings sorted; `well` also has areas in which something is wrong. */
+  /** The sorted findings. `well` may still include areas that have errors. */
   readonly report: Report;
   readonly guests: GuestsResult | ControlError;
   readonly looked: DoctorResult | ControlError;
 }
 
-/** Has all nodes look at themselves, and judges what they say. Rejects only for a mistake of ours. */
+/** Runs the checks on all nodes and evaluates the results. Rejects only on an internal error. */
 export async function examine(
   client: ControlClient,
   status: StatusDocument,
   now: Millis,
 ): Promise<Examination> {
   const looked = await client.doctor.look().catch(asControlError);
-  const guests = await lookAtGuests(client, status, looked);
+  const guests = await checkGuests(client, status, looked);
   const hosts =
     looked instanceof ControlError ? await unseen(looked, status, now) : nodeFindings(looked, now);
   const documents =
@@ -60,7 +60,7 @@ export async function examine(
   const findings = [
     ...hosts,
     ...clusterFindings(status, all),
-    ...(guests instanceof ControlError ? [silentGuests(guests, status.node)] : guestFindings(guests)),
+    ...(guests instanceof ControlError ? [guestCheckFailure(guests, status.node)] : guestFindings(guests)),
   ];
   const well = [
     ...(looked instanceof ControlError ? [] : nodesWell(looked)),
@@ -70,8 +70,8 @@ export async function examine(
   return { report: { findings: sorted(findings), well }, guests, looked };
 }
 
-/** `more`: fields that the JSON had when the doctor knew guests only. */
-function tell(found: Report, now: Millis, json: boolean, more: object): number {
+/** `more` holds the JSON fields from the time when `picket doctor` checked only guests. */
+function printReport(found: Report, now: Millis, json: boolean, more: object): number {
   const { findings } = found;
   const report = { findings, well: wellOf(found) };
   const ok = findings.every(({ severity }) => severity !== 'error');
@@ -80,13 +80,13 @@ function tell(found: Report, now: Millis, json: boolean, more: object): number {
   return ok ? 0 : 1;
 }
 
-/** Areas in which nothing is wrong. */
+/** The areas without errors. */
 export function wellOf({ findings, well }: Report): readonly Well[] {
   return well.filter(({ area }) => !findings.some((one) => one.area === area && one.severity === 'error'));
 }
 
-/** Managed guests. Hosts without any may have no libvirt. */
-async function lookAtGuests(
+/** Checks the managed guests. A cluster without guests may not have libvirt installed. */
+async function checkGuests(
   client: ControlClient,
   { services }: StatusDocument,
   looked: DoctorResult | ControlError,
@@ -98,18 +98,20 @@ async function lookAtGuests(
     const nodes = looked instanceof ControlError ? [] : looked.nodes;
     return { nodes: nodes.map(({ node }) => ({ node, problem: '', findings: [] })), guests: [] };
   }
-  const found = await client.withTimeout(GUESTS_WITHIN).guests.look([]).catch(asControlError);
+  const found = await client.withTimeout(GUESTS_TIMEOUT_MS).guests.look([]).catch(asControlError);
   if (found instanceof ControlError) return found;
   return { ...found, guests: found.guests.filter(({ service }) => service !== null) };
 }
 
-function silentGuests({ kind, message }: ControlError, node: string): Finding {
+function guestCheckFailure({ kind, message }: ControlError, node: string): Finding {
   const text =
-    kind === 'timeout' ? `not every libvirt has answered within ${GUESTS_WITHIN / 1_000} s` : message;
+    kind === 'timeout'
+      ? `libvirt did not respond on every node within ${GUESTS_TIMEOUT_MS / 1_000} s`
+      : message;
   return { area: 'guests', severity: 'error', nodes: [], text, steps: [asStep('virsh list --all', node)] };
 }
 
-/** The daemon tells its status, but not how the nodes are. */
+/** Findings for a daemon that reports its status but not the results of the host checks. */
 async function unseen(
   { kind, problem, summary }: ControlError,
   { node }: StatusDocument,
@@ -117,12 +119,12 @@ async function unseen(
 ): Promise<readonly Finding[]> {
   const about = { area: 'daemon', severity: 'warning', nodes: [node] } as const;
   if (kind === 'denied') {
-    const text = 'how the hosts are is told to root and the group picket only';
+    const text = 'host checks require root or membership in the picket group';
     return [{ ...about, text, steps: [asStep('sudo picket doctor', node)] }];
   }
   const isOld = problem?.['status'] === 404;
   const text = isOld
-    ? `picketd on ${node} is older than this command: it can't tell how the hosts are`
+    ? `picketd on ${node} is older than this command and does not support host checks`
     : summary;
   const steps = [asStep(isOld ? 'picket restart-daemon' : 'journalctl -u picket -n 50', node)];
   const here = hostFindings(node, await hostHere(createFiles()), now);

@@ -1,4 +1,4 @@
-/** What `picket doctor` sees of this host without a daemon. */
+/** The host checks that `picket doctor` can run without a daemon. */
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
@@ -15,12 +15,12 @@ const PROPERTIES = [
   'ActiveExitTimestamp',
 ];
 const TIMEOUT: Millis = 3_000;
-/** ExecMainCode of a process that ended by itself, as in waitid(2). */
+/** ExecMainCode of a process that exited normally, as in waitid(2). */
 const EXITED = '1';
-/** Exit code with which systemd gives up a process before it runs: EXIT_SETSCHEDULER. */
+/** EXIT_SETSCHEDULER: systemd could not set the scheduling policy, and did not run the program. */
 const NO_SCHEDULER = '214';
 
-/** Whether a version of cluster.xml was in force here: picketd starts with that one where the file is wrong or missing. */
+/** Whether a cluster.xml version was ever active here. picketd falls back to it if the file is invalid or missing. */
 export async function keepsVersion(files: Files): Promise<boolean> {
   return (await files.stat(`${STATE}/config/history.json`).catch(() => undefined)) !== undefined;
 }
@@ -34,8 +34,8 @@ export function lastEndHere(): Promise<string | undefined> {
 }
 
 /**
- * When and how picketd has ended last on this host, as systemd knows it. A sentence; undefined without systemd, and
- * where picketd has not run since the boot. Never rejects.
+ * Describes when and how picketd last exited on this host, according to systemd. Returns undefined without systemd, or
+ * if picketd has not run since the boot. Never rejects.
  */
 export async function lastEnd(commands: Pick<Commands, 'run'>): Promise<string | undefined> {
   const outcome = await commands.run({
@@ -50,13 +50,12 @@ export async function lastEnd(commands: Pick<Commands, 'run'>): Promise<string |
 function readEnd(shown: string): string | undefined {
   const property = (name: string): string | undefined =>
     new RegExp(`^${name}=(?!n/a$)(.+)$`, 'm').exec(shown)?.[1];
-  const [at, code, status, restarts, ranUntil = 'this host was started'] = PROPERTIES.map(property);
-  // While it is being tried again, systemd shows nothing of the try before.
+  const [at, code, status, restarts, ranUntil = 'this host booted'] = PROPERTIES.map(property);
+  // During a restart attempt, systemd does not report the previous attempt.
   if (at === undefined) return Number(restarts) > 0 ? `It has not run since ${ranUntil}` : undefined;
-  if (code !== EXITED) return `It was ended by signal ${status} on ${at}`;
+  if (code !== EXITED) return `It was killed by signal ${status} on ${at}`;
   if (status === '0') return `It was stopped on ${at}`;
-  // One that fails to start is tried again each second: its last end says nothing of how long that has lasted.
-  if (status !== NO_SCHEDULER)
-    return `It has not run since ${ranUntil}, and last ended with exit code ${status}`;
-  return `The kernel refused it real-time scheduling on ${at}: systemctl edit picket, and write below [Service]: CPUSchedulingPolicy=other and CPUSchedulingPriority=0`;
+  // systemd retries a failed start every second, so the last exit time does not show how long picketd has been down.
+  if (status !== NO_SCHEDULER) return `It has not run since ${ranUntil}, and last exited with code ${status}`;
+  return `The kernel denied it real-time scheduling on ${at}. Run systemctl edit picket, and add CPUSchedulingPolicy=other and CPUSchedulingPriority=0 under [Service]`;
 }

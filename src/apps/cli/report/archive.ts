@@ -1,6 +1,6 @@
 /**
- * Writes the archive with the system's tar. All of it is made in a folder of its own beside the archive's place, which
- * only its owner can enter: whatever fails, that folder is removed, and nothing else was touched.
+ * Writes the archive with the system's tar. It is assembled in a private directory next to the output file, so a
+ * failure only requires removing that directory.
  */
 import { basename, dirname, resolve } from 'node:path';
 import { type HostPart, PART_LIMIT, readPart } from '#src/apps/report/host-part.ts';
@@ -9,31 +9,31 @@ import { CliError } from '../run.ts';
 import type { ReportPorts } from './ports.ts';
 
 export interface Workshop {
-  /** Adds a file to the archive; `name` is its path in there. */
+  /** Adds a file. `name` is its path inside the archive. */
   add(name: string, text: string): Promise<void>;
-  /** Reads a part that another node sent in gzip; undefined when it is none. */
+  /** Unpacks another node's gzipped part. Returns undefined if the data is invalid. */
   unpack(data: Uint8Array): Promise<HostPart | undefined>;
-  /** Puts the archive in its place, and tells its size in bytes. */
+  /** Moves the archive to the output path and returns its size in bytes. */
   finish(): Promise<number>;
-  /** Removes the folder. Never rejects. */
+  /** Removes the temporary directory. Never rejects. */
   close(): Promise<void>;
 }
 
 const PACK_MS: Millis = 10 * 60_000;
-/** JSON is longer than the texts in it. */
+/** JSON encoding makes a part larger than the text that it contains. */
 const UNPACKED_BYTES = Math.round(1.5 * PART_LIMIT);
 
-/** `output` must not exist yet. The archive holds one folder, `top`. */
+/** `output` must not exist yet. The archive contains a single directory, `top`. */
 export async function openWorkshop(ports: ReportPorts, output: string, top: string): Promise<Workshop> {
   const { files, commands, env, random } = ports;
   const path = resolve(output);
   const place = dirname(path);
-  if ((await told(place, files.stat(path))) !== undefined)
-    throw new CliError(`${path} exists already: remove it, or give another name with -o`);
-  const folder = `${place}/.${basename(path)}.${Buffer.from(random.bytes(6)).toString('hex')}`;
+  if ((await withSpaceCheck(place, files.stat(path))) !== undefined)
+    throw new CliError(`${path} already exists. Remove it, or specify a different name with -o`);
+  const directory = `${place}/.${basename(path)}.${Buffer.from(random.bytes(6)).toString('hex')}`;
   const known = new Set<string>();
   let unpacked = 0;
-  await told(place, makeFolder(`${folder}/${top}`));
+  await withSpaceCheck(place, makeFolder(`${directory}/${top}`));
 
   async function makeFolder(wanted: string): Promise<void> {
     if (known.has(wanted)) return;
@@ -48,36 +48,36 @@ export async function openWorkshop(ports: ReportPorts, output: string, top: stri
 
   return {
     async add(name, text) {
-      const target = `${folder}/${top}/${name}`;
-      await told(place, makeFolder(dirname(target)));
-      await told(place, files.append(target, Buffer.from(text), { sync: false }));
+      const target = `${directory}/${top}/${name}`;
+      await withSpaceCheck(place, makeFolder(dirname(target)));
+      await withSpaceCheck(place, files.append(target, Buffer.from(text), { sync: false }));
     },
     async unpack(data) {
-      const packed = `${folder}/part-${++unpacked}`;
-      await told(place, files.append(`${packed}.gz`, data, { sync: false }));
+      const packed = `${directory}/part-${++unpacked}`;
+      await withSpaceCheck(place, files.append(`${packed}.gz`, data, { sync: false }));
       await run('sh', ['-c', 'gzip -dc "$0.gz" | head -c "$1" >"$0"', packed, String(UNPACKED_BYTES)]);
-      const text = await told(place, files.read(packed));
+      const text = await withSpaceCheck(place, files.read(packed));
       await files.remove(packed);
       await files.remove(`${packed}.gz`);
       return text === undefined ? undefined : readPart(Buffer.from(text).toString('utf8'));
     },
     async finish() {
-      const archive = `${folder}/archive`;
-      // Made before tar opens it, which would let others read it.
-      await told(place, files.append(archive, new Uint8Array(), { sync: false }));
+      const archive = `${directory}/archive`;
+      // The file is created first, because tar would make it readable by other users.
+      await withSpaceCheck(place, files.append(archive, new Uint8Array(), { sync: false }));
       const owner = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go='];
-      await run('tar', ['-C', folder, ...owner, '-czf', archive, '--', top]);
-      const size = (await told(place, files.stat(archive)))?.size ?? 0;
-      await told(place, files.rename(archive, path));
+      await run('tar', ['-C', directory, ...owner, '-czf', archive, '--', top]);
+      const size = (await withSpaceCheck(place, files.stat(archive)))?.size ?? 0;
+      await withSpaceCheck(place, files.rename(archive, path));
       return size;
     },
     async close() {
-      await commands.run({ file: 'rm', args: ['-rf', '--', folder], env, timeout: PACK_MS });
+      await commands.run({ file: 'rm', args: ['-rf', '--', directory], env, timeout: PACK_MS });
     },
   };
 }
 
-async function told<T>(place: string, work: Promise<T>): Promise<T> {
+async function withSpaceCheck<T>(place: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
@@ -92,13 +92,13 @@ function isFull(code: string): boolean {
 
 function full(place: string): CliError {
   return new CliError(
-    `no space left in ${place} for the report; nothing was kept of it. Write it elsewhere with -o FILE`,
+    `not enough space in ${place} for the report, so it was discarded. Use -o FILE to write it elsewhere`,
   );
 }
 
 function failed(place: string, program: string, outcome: CommandOutcome): CliError {
   if (outcome.kind === 'not-started') return new CliError(outcome.reason);
   if (/no space left|quota exceeded/i.test(outcome.stderr)) return full(place);
-  const words = outcome.stderr.trim().split('\n')[0] ?? '';
-  return new CliError(`${program} could not write the report: ${words === '' ? outcome.kind : words}`);
+  const message = outcome.stderr.trim().split('\n')[0] ?? '';
+  return new CliError(`${program} could not write the report: ${message === '' ? outcome.kind : message}`);
 }

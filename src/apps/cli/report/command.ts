@@ -1,4 +1,4 @@
-/** `picket report`: one archive of what all nodes can tell about a span of time. */
+/** `picket report`: collects diagnostic data for a period of time from all nodes into one archive. */
 
 import { agents } from '#src/agents/registry.ts';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
@@ -43,7 +43,7 @@ interface Gathered {
 interface PartOptions {
   readonly config: string;
   readonly state: string;
-  /** Name of this node; the host's name without it. */
+  /** This node's name. Defaults to the host name. */
   readonly node?: string;
 }
 
@@ -54,9 +54,9 @@ const YIELD_MS: Millis = 5_000;
 const MINUTE: Millis = 60_000;
 const DAY: Millis = 1440 * MINUTE;
 const UNITS: Readonly<Record<string, Millis>> = { s: 1_000, m: MINUTE, min: MINUTE, h: 60 * MINUTE, d: DAY };
-const FORMS = '"2026-11-21 02:00", "02:00", 6h (so long ago) or now';
+const FORMS = '"2026-11-21 02:00", "02:00", 6h (6 hours ago) or now';
 
-/** Exit code 0 when the archive is written, also where a node is missing in it. */
+/** Returns exit code 0 if the archive was written, even if some nodes are missing from it. */
 export async function reportCommand(options: ReportOptions): Promise<number> {
   const ports = createReportPorts();
   const now = ports.clock.wall();
@@ -75,14 +75,14 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
     const gathered = await gatherAll({ ports, client, span, options, workshop }, status);
     await fill(workshop, gathered, span);
     const size = await workshop.finish();
-    tell(output, size, gathered, options.json === true ? undefined : commandFor(span));
+    printSummary(output, size, gathered, options.json === true ? undefined : commandFor(span));
     return 0;
   } finally {
     await workshop.close();
   }
 }
 
-/** For the daemon: only in gzip, as it lies in memory until it is fetched. */
+/** Writes this host's part for the daemon. It is compressed because it stays in memory until it is fetched. */
 async function writePart(
   ports: ReportPorts,
   client: ControlClient,
@@ -94,13 +94,13 @@ async function writePart(
   const args = ['-c', 'umask 077; exec gzip -c >"$0"', path];
   const outcome = await ports.commands.run({ file: 'sh', args, env: ports.env, input, timeout: 60_000 });
   if (outcome.kind === 'exited' && outcome.code === 0) return 0;
-  const words = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim();
-  throw new CliError(`cannot write ${path}: ${words || outcome.kind}`);
+  const message = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim();
+  throw new CliError(`cannot write ${path}: ${message || outcome.kind}`);
 }
 
 function noDaemon(error: unknown): undefined {
   if (!(error instanceof ControlError)) throw error;
-  printError(`${error.message}\nonly this host is in the report`);
+  printError(`${error.message}\nthe report includes only this host`);
   return undefined;
 }
 
@@ -117,13 +117,14 @@ async function gatherAll(task: Task, status: StatusDocument | undefined): Promis
   if (status === undefined) {
     const part = await gatherHere(ports, client, span, options);
     const missing =
-      options.local === true ? [] : [{ node: 'other nodes', why: 'picketd of this host does not answer' }];
+      options.local === true ? [] : [{ node: 'other nodes', why: 'the local picketd does not respond' }];
     return { cluster: 'local', parts: [part], missing };
   }
   const wanted = (options.nodes ?? []).flatMap((names) => names.split(',')).filter((name) => name !== '');
   const names = new Set(wanted.map((name) => requireNode(status, name)));
   const nodes = status.nodes.map(({ name }) => name).filter((name) => names.size === 0 || names.has(name));
-  if (options.json !== true) printError(`gathering on ${nodes.join(', ')}: up to two minutes`);
+  if (options.json !== true)
+    printError(`collecting data from ${nodes.join(', ')}, which can take up to two minutes`);
   const found = await Promise.all(nodes.map((node) => partOf(task, node, node === status.node)));
   return {
     cluster: status.cluster,
@@ -138,13 +139,12 @@ async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPa
     if (!(error instanceof ControlError)) throw error;
     const isOlder = error.problem?.['status'] === 404;
     const why = isOlder
-      ? 'it is of an older version; after an update: picket restart-daemon'
+      ? 'the running daemon is too old. After an update, run: picket restart-daemon'
       : explain(error);
-    return { problem: `picketd of this host can't ask it: ${why}` };
+    return { problem: `the local picketd cannot request its data: ${why}` };
   });
-  if (!('problem' in data))
-    return (await workshop.unpack(data)) ?? { node, why: 'what it sent is no report' };
-  // This host can be looked at without its daemon.
+  if (!('problem' in data)) return (await workshop.unpack(data)) ?? { node, why: 'it sent invalid data' };
+  // This host's data can be collected without the daemon.
   return isHere ? gatherHere(ports, client, span, { ...options, node }) : { node, why: data.problem };
 }
 
@@ -156,9 +156,9 @@ async function fill(workshop: Workshop, { cluster, parts, missing }: Gathered, s
   });
   for (const { folder, part } of placed)
     for (const { name, text } of part.files) await workshop.add(`${folder}/${name}`, text);
-  const story = timeline(parts, stamp);
-  if (story !== '') await workshop.add('timeline.txt', story);
-  const contents = { cluster, span, parts: placed, missing, hasTimeline: story !== '', stamp };
+  const timelineText = timeline(parts, stamp);
+  if (timelineText !== '') await workshop.add('timeline.txt', timelineText);
+  const contents = { cluster, span, parts: placed, missing, hasTimeline: timelineText !== '', stamp };
   await workshop.add('README.txt', readme({ ...contents, command: commandFor(span) }));
 }
 
@@ -166,13 +166,19 @@ function commandFor({ from, to }: Span): string {
   return `picket report --local --from @${Math.floor(from / 1000)} --to @${Math.ceil(to / 1000)}`;
 }
 
-function tell(output: string, size: number, { parts, missing }: Gathered, command: string | undefined): void {
+function printSummary(
+  output: string,
+  size: number,
+  { parts, missing }: Gathered,
+  command: string | undefined,
+): void {
   if (command === undefined) {
     const nodes = parts.map(({ node, gaps }) => ({ node, gaps }));
     print(JSON.stringify({ ok: true, file: output, size, nodes, missing }));
     return;
   }
-  for (const { node, why } of missing) printError(`${node} is missing: ${why}. Run there: ${command}`);
+  for (const { node, why } of missing)
+    printError(`no data from ${node}: ${why}. Run this command there: ${command}`);
   print(`${output} (${Math.ceil(size / 1024)} KiB): ${parts.map(({ node }) => node).join(', ')}`);
 }
 
@@ -192,11 +198,12 @@ async function fetchPart(
 ): Promise<Uint8Array | { readonly problem: string }> {
   const begun = await client.report.ask(node, span);
   if (!('pieces' in begun))
-    return { problem: 'problem' in begun ? begun.problem : 'it answered something else' };
+    return { problem: 'problem' in begun ? begun.problem : 'it sent an unexpected response' };
   const data: Buffer[] = [];
   while (data.length < begun.pieces) {
     const answer = await client.report.ask(node, { part: begun.part, piece: data.length });
-    if (!('data' in answer)) return { problem: 'problem' in answer ? answer.problem : 'a piece is missing' };
+    if (!('data' in answer))
+      return { problem: 'problem' in answer ? answer.problem : 'its data is incomplete' };
     data.push(Buffer.from(answer.data, 'base64'));
   }
   return Buffer.concat(data);
@@ -230,17 +237,14 @@ async function gatherHere(
   );
 }
 
-/** A heartbeat must never wait for a report: this process, and what it starts, run when nobody else wants to. */
+/** Lowers the priority of this process and its children, so that a report never delays a heartbeat. */
 async function yieldToOthers({ commands, env }: ReportPorts): Promise<void> {
   const pid = String(process.pid);
   await commands.run({ file: 'renice', args: ['-n', '19', '-p', pid], env, timeout: YIELD_MS });
   await commands.run({ file: 'ionice', args: ['-c', '3', '-p', pid], env, timeout: YIELD_MS });
 }
 
-/**
- * Points in time as people type them for `picket report`. Throws CliError for anything else. `02:00` is the last one
- * that was.
- */
+/** Parses a --from or --to value, or throws CliError. `02:00` means the most recent occurrence of that time. */
 export function readTime(text: string, option: string, now: Millis): Millis {
   const given = text.trim();
   if (given === 'now') return now;
@@ -250,7 +254,8 @@ export function readTime(text: string, option: string, now: Millis): Millis {
   if (seconds !== null) return Math.round(Number(seconds[1]) * 1000);
   const date = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(?:^|[ T])(\d\d?):(\d\d)(?::(\d\d))?)?$/.exec(given);
   const at = date === null || given === '' ? undefined : localTime(date, now);
-  if (at === undefined) throw new CliError(`${option} ${JSON.stringify(text)} is no time: write ${FORMS}`, 2);
+  if (at === undefined)
+    throw new CliError(`${option} ${JSON.stringify(text)} is not a valid time. Use ${FORMS}`, 2);
   return at;
 }
 

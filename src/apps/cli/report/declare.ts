@@ -5,22 +5,25 @@ import type { ReportOptions } from './command.ts';
 export function declareReport(program: Command, done: (code: number) => void): void {
   program
     .command('report')
-    .description('write one archive with events, logs and state of all nodes, without passwords')
-    .option('--from <time>', 'begin: "2026-11-21 02:00", 02:00, or 6h for so long ago', '4h')
-    .option('--to <time>', 'end', 'now')
-    .option('--nodes <node...>', 'only these nodes')
+    .description('collect events, logs and state from all nodes, without passwords')
+    .option('--from <time>', 'start time, such as "2026-11-21 02:00", 02:00, or 6h for 6 hours ago', '4h')
+    .option('--to <time>', 'end time', 'now')
+    .option('--nodes <node...>', 'include only these nodes')
     .option(
       '-o, --output <file>',
-      'write it there; never replaces a file (default: a name with cluster and time, here)',
+      'write the archive to this file, never overwriting (default: named after the cluster and time, in the current directory)',
     )
-    .option('--local', 'only this host; needs no daemon')
+    .option('--local', 'include only this host (does not need picketd)')
     .option('--config <file>', "this host's cluster.xml", '/etc/picket/cluster.xml')
-    .option('--state <folder>', "the daemon's folder on this host", '/var/lib/picket')
+    .option('--state <directory>', "picketd's state directory on this host", '/var/lib/picket')
     .option('--json', 'print JSON')
     .addOption(
-      new Option('--part <file>', 'for picketd: the part of this host, as the others fetch it').hideHelp(),
+      new Option(
+        '--part <file>',
+        "write this host's part for other nodes to fetch (used by picketd)",
+      ).hideHelp(),
     )
-    .addOption(new Option('--node <name>', 'for picketd: name of this node').hideHelp())
+    .addOption(new Option('--node <name>', 'name of this node (used by picketd)').hideHelp())
     .addHelpText('after', '\nExample:\n  picket report --from 02:00 --to 03:30')
     .action(async (_options: unknown, command: Command) => {
       const { reportCommand } = await import('./command.ts');

@@ -1,4 +1,4 @@
-/** What `picket report` needs of this host: its programs run here, without a daemon. */
+/** The host access that `picket report` needs. It runs its commands directly, without the daemon. */
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -9,8 +9,8 @@ export interface ReportPorts extends Pick<Host, 'clock' | 'random' | 'commands' 
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Folders of programs for administrators, which others have not in their PATH. */
-const MORE_FOLDERS = '/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin';
+/** System directories that may be missing from the PATH of a regular user. */
+const SYSTEM_PATH = '/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin';
 
 export function createReportPorts(): ReportPorts {
   const path = process.env['PATH'];
@@ -19,6 +19,6 @@ export function createReportPorts(): ReportPorts {
     commands: createCommands(),
     files: createFiles(),
     random: createRandom(),
-    env: { PATH: path === undefined ? MORE_FOLDERS : `${path}:${MORE_FOLDERS}`, LC_ALL: 'C.UTF-8' },
+    env: { PATH: path === undefined ? SYSTEM_PATH : `${path}:${SYSTEM_PATH}`, LC_ALL: 'C.UTF-8' },
   };
 }

@@ -1,24 +1,24 @@
-/** Asks a person at the terminal. Nothing typed is lost between two questions, and Ctrl-C ends the command at once. */
+/** Prompts on the terminal. Input typed between two prompts is preserved, and Ctrl-C exits immediately. */
 import { createInterface } from 'node:readline';
 import { isProblem, type Problem } from '#src/apps/setup/answers.ts';
 import { CliError } from '../run.ts';
 import { printError } from '../terminal.ts';
 
 export interface Asker {
-  /** The answer without blanks around it; on Enter alone the proposal, which is shown in brackets. */
+  /** Returns the trimmed answer. An empty answer selects the default, which is shown in brackets. */
   ask(question: string, proposal?: string): Promise<string>;
-  /** The same, while nothing that is typed is seen. */
+  /** Prompts without echoing the input. */
   secret(question: string): Promise<string>;
   say(text: string): void;
 }
 
-/** `shell` ends a program that is cut off with SIGINT with this code; so does this one. */
+/** The exit code that a shell reports after SIGINT. */
 const INTERRUPTED = 130;
 
-/** At the terminal of this process; undefined where there is none. */
+/** Returns undefined if standard input is not a terminal. */
 export function terminalAsker(): Asker | undefined {
   if (!process.stdin.isTTY) return undefined;
-  /** Lines that came in one piece, as pasted, after the one that was asked for. */
+  /** Additional lines that were pasted together with an earlier answer. */
   const typedAhead: string[] = [];
 
   function line(prompt: string, isSecret: boolean): Promise<string> {
@@ -28,7 +28,7 @@ export function terminalAsker(): Asker | undefined {
       process.stderr.write(`${prompt}${isSecret ? '' : early}\n`);
       return Promise.resolve(early);
     }
-    // Without an output, readline edits the line unseen.
+    // Without an output stream, readline does not echo the input.
     const terminal = createInterface({
       input: process.stdin,
       ...(isSecret ? {} : { output: process.stderr }),
@@ -36,7 +36,7 @@ export function terminalAsker(): Asker | undefined {
       historySize: 0,
       prompt,
     });
-    // Only now the terminal has stopped showing what is typed.
+    // The prompt for a secret must not appear before echo is turned off.
     if (isSecret) process.stderr.write(prompt);
     else terminal.prompt();
     let isDone = false;
@@ -45,7 +45,7 @@ export function terminalAsker(): Asker | undefined {
       isDone = true;
       resolve(text);
     });
-    terminal.on('close', () => reject(new CliError('nothing was changed', INTERRUPTED)));
+    terminal.on('close', () => reject(new CliError('canceled; nothing was changed', INTERRUPTED)));
     return promise.finally(() => {
       terminal.close();
       if (isSecret) process.stderr.write('\n');
@@ -64,7 +64,7 @@ export function terminalAsker(): Asker | undefined {
   };
 }
 
-/** Asks until `read` takes the answer; what is wrong with one is said before it is asked again. */
+/** Repeats the prompt until `read` accepts the answer, and shows the reason for each rejection. */
 export async function askFor<T>(
   asker: Asker,
   question: string,
@@ -82,7 +82,7 @@ export async function agrees(asker: Asker, question: string, proposal: boolean):
   const answer = await askFor(asker, question, proposal ? 'Y/n' : 'y/N', (text) => {
     if (text === 'Y/n' || text === 'y/N') return proposal ? 'yes' : 'no';
     if (/^(?:y|yes|n|no)$/i.test(text)) return /^y/i.test(text) ? 'yes' : 'no';
-    return { problem: `y or n, not "${text}"` };
+    return { problem: `enter y or n, not "${text}"` };
   });
   return answer === 'yes';
 }

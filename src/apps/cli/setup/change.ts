@@ -1,4 +1,4 @@
-/** Changes the cluster.xml of a cluster that stands: the diff, a question, then the push; without a daemon, the files. */
+/** Changes an existing cluster.xml: shows the diff, confirms, and pushes it, or copies it if picketd is down. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -31,14 +31,14 @@ export interface ChangeOptions {
 }
 
 export interface Standing {
-  /** In force, with its secrets masked; without a daemon, as the file has it. */
+  /** The active version with its secrets masked, or the file's content if picketd is not running. */
   readonly text: string;
   readonly config: ClusterConfig;
-  /** Undefined: no daemon runs here. */
+  /** Undefined if picketd is not running on this host. */
   readonly client: ControlClient | undefined;
 }
 
-/** What the cluster has now. Throws CliError when there is none. */
+/** Returns the current configuration, or throws CliError if there is none. */
 export async function standingConfig(client: ControlClient): Promise<Standing> {
   try {
     const { text } = await client.config.show();
@@ -47,21 +47,23 @@ export async function standingConfig(client: ControlClient): Promise<Standing> {
     if (!(error instanceof ControlError) || error.kind !== 'no-daemon') throw error;
     const files = createFiles();
     if ((await files.stat(CLUSTER_FILE)) === undefined)
-      throw new CliError(`there is no cluster yet: picket init makes one`);
+      throw new CliError('no cluster is configured yet. To create one, run: picket init');
     const text = await readConfig(files, CLUSTER_FILE);
     return { text, config: good(text), client: undefined };
   }
 }
 
-/** The configuration that the text would be; throws CliError with all its errors. */
+/** Parses the text, or throws a CliError that lists all of its errors. */
 export function good(text: string): ClusterConfig {
   const { config, problems } = loadConfig(text, 'cluster.xml', agents);
   if (config !== undefined) return config;
   const errors = problems.filter(({ severity }) => severity === 'error');
-  throw new CliError(`that would not be right:\n${formatProblems(errors).map(oneLine).join('\n')}`);
+  throw new CliError(
+    `the resulting configuration is invalid:\n${formatProblems(errors).map(oneLine).join('\n')}`,
+  );
 }
 
-/** Shows the change and asks. False: it was only to be shown. Throws CliError when the user does not want it. */
+/** Shows the change and asks for confirmation. Returns false for a dry run. Throws CliError if the user declines. */
 export async function isAgreed(
   { diff }: Pick<EditedText, 'diff'>,
   { json, dryRun, yes }: ChangeOptions,
@@ -74,12 +76,12 @@ export async function isAgreed(
   }
   if (yes === true) return true;
   if (asker === undefined)
-    throw new CliError('there is no terminal to ask at; --yes goes on without asking', 2);
-  if (!(await agrees(asker, 'Put this in force', false))) throw new CliError('nothing was done');
+    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
+  if (!(await agrees(asker, 'Apply this change', false))) throw new CliError('canceled; nothing was changed');
   return true;
 }
 
-/** Exit code 0 when the text is in force, or, where no daemon runs, on all hosts. */
+/** Returns exit code 0 once the text is active or, if picketd is not running, copied to all hosts. */
 export async function putInForce(
   standing: Standing,
   { text }: Pick<EditedText, 'text'>,
@@ -90,17 +92,17 @@ export async function putInForce(
   const { client } = standing;
   if (client !== undefined) return push(client, text, why, { json: json === true });
   const hosts = await replaceFiles(standing, text, ports);
-  const isWell = Object.values(hosts).every((how) => how === 'written' || how === 'same');
-  if (json === true) print(JSON.stringify({ ok: isWell, hosts }));
+  const succeeded = Object.values(hosts).every((how) => how === 'written' || how === 'same');
+  if (json === true) print(JSON.stringify({ ok: succeeded, hosts }));
   else {
     for (const [node, how] of Object.entries(hosts))
-      (isWell ? print : printError)(`${node}: ${CLUSTER_FILE} ${words(how)}`);
-    print('Picket does not run here: it takes the new file up when it starts on all hosts.');
+      (succeeded ? print : printError)(`${node}: ${CLUSTER_FILE} ${describeResult(how)}`);
+    print('Picket is not running on this host. The new file takes effect when Picket starts on all hosts.');
   }
-  return isWell ? 0 : 1;
+  return succeeded ? 0 : 1;
 }
 
-/** Puts the text in force. Nodes that have just started may not have a session with each other yet: that passes. */
+/** Applies the text. It retries because nodes that have just started may not be connected to each other yet. */
 export function push(
   client: ControlClient,
   text: string,
@@ -109,16 +111,16 @@ export function push(
 ): Promise<number> {
   const clock = createClock();
   const until = clock.now() + SESSIONS_WITHIN;
-  return changeConfig(client, { message, ...options }, async (person) => {
+  return changeConfig(client, { message, ...options }, async (author) => {
     for (;;) {
-      const result = await client.config.push({ text, name: 'cluster.xml', ...person });
+      const result = await client.config.push({ text, name: 'cluster.xml', ...author });
       if (result.ok || result.code !== 'AGAIN' || clock.now() > until) return result;
       await pause(clock, 500);
     }
   });
 }
 
-/** By the name of the node: what became of its file, or why it was not reached. */
+/** Returns the result for each node's file, or the reason why the node was unreachable. */
 async function replaceFiles(
   { config, text: instead }: Standing,
   text: string,
@@ -138,8 +140,8 @@ async function replaceFiles(
   return found;
 }
 
-function words(how: string): string {
-  if (how === 'written' || how === 'same') return 'is the new one';
-  if (how === 'other') return 'is another one than here, and was left as it is';
-  return `is the old one: root can't log in there by ssh (${how}). Copy it: scp -p ${CLUSTER_FILE} HOST:${CLUSTER_FILE}`;
+function describeResult(how: string): string {
+  if (how === 'written' || how === 'same') return 'is up to date';
+  if (how === 'other') return "differs from this host's file and was not changed";
+  return `was not updated because the SSH login as root failed (${how}). Copy it with: scp -p ${CLUSTER_FILE} HOST:${CLUSTER_FILE}`;
 }

@@ -1,4 +1,4 @@
-/** Declares `picket init`, `picket node add|remove` and `picket service add|remove`. */
+/** Declares `picket init`, `picket node add|remove` and `picket service list|add|remove`. */
 import type { Command } from 'commander';
 import type { End } from '#src/apps/cli/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
@@ -9,30 +9,31 @@ import type { ServiceOptions } from './service-options.ts';
 export function declareInit(program: Command, done: (code: number) => void): void {
   program
     .command('init')
-    .description(
-      'make a cluster of this host and others: asks what it does not find, shows the file, copies it',
-    )
+    .description('create a cluster from this host and its peers')
     .option(
       '--node <host...>',
-      'another host: its name or address, or NAME=ADDRESS,ADDRESS with one for each network',
+      'another host, as a name, an address, or NAME=ADDRESS,ADDRESS with one address per network',
     )
-    .option('--bmc <node=address...>', "a node's management controller (default: as the host tells)")
-    .option('--bmc-user <user...>', 'its user; NODE=USER for one of them')
+    .option('--bmc <node=address...>', "address of a node's BMC (default: detected on the host)")
+    .option('--bmc-user <user...>', 'BMC user (NODE=USER for a single node)')
     .option(
       '--bmc-password-file <file...>',
-      'file with the password, - for standard input; NODE=FILE for one of them',
+      'file with the BMC password, or - for standard input (NODE=FILE for a single node)',
     )
-    .option('--bmc-agent <agent...>', 'fence agent (default: fence_ipmi); NODE=AGENT for one of them')
-    .option('--no-fencing', 'go on with nodes that nothing can switch off')
-    .option('--watchdog', 'nodes without a controller are reset by their own watchdogs')
-    .option('--witness <address>', 'a third host that runs picket-witness')
-    .option('--ping <address>', 'a router that both of two nodes reach (default: their default gateway)')
-    .option('--no-ping', 'none')
-    .option('--name <name>', 'name of the cluster (default: ha-cluster)')
-    .option('--start', 'start Picket on all hosts, now and at each boot')
-    .option('--no-start', "don't")
-    .option('--dry-run', 'show cluster.xml, write nothing')
-    .option('-y, --yes', "don't ask whether to write")
+    .option('--bmc-agent <agent...>', 'fence agent (default: fence_ipmi; NODE=AGENT for a single node)')
+    .option('--no-fencing', 'allow nodes without a fence device')
+    .option('--watchdog', 'use watchdog self-fencing for nodes without a BMC')
+    .option('--witness <address>', 'address of a third host that runs picket-witness')
+    .option(
+      '--ping <address>',
+      'router that both nodes of a two-node cluster can reach (default: their gateway)',
+    )
+    .option('--no-ping', 'do not configure a ping target')
+    .option('--name <name>', 'cluster name (default: ha-cluster)')
+    .option('--start', 'start Picket on all hosts, now and at every boot')
+    .option('--no-start', 'do not start Picket')
+    .option('--dry-run', 'show cluster.xml without writing anything')
+    .option('-y, --yes', 'write the files without asking for confirmation')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -44,15 +45,25 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     });
 }
 
-/** `end` runs work with a client, and keeps its exit code. */
-
 export function declareService(program: Command, end: End): void {
-  const service = program.command('service').description('services in cluster.xml');
+  const service = program
+    .command('service')
+    .description('list, add or remove services')
+    .addHelpText('after', '\nExample:\n  picket service list');
+  service
+    .command('list')
+    .description('list all services and managed guests with their state and node')
+    .option('--json', 'print JSON')
+    .addHelpText('after', '\nExample:\n  picket service list')
+    .action(async (options: { readonly json?: boolean }, command: Command) => {
+      const { serviceListCommand } = await import('../service-list.ts');
+      await end(command, (client) => serviceListCommand(client, options));
+    });
   service
     .command('remove <service>')
-    .description('take a service out of cluster.xml: shows what stops, then asks')
-    .option('--dry-run', 'show the change, do nothing')
-    .option('-y, --yes', "don't ask")
+    .description('remove a service or guest from cluster.xml, after showing what will stop')
+    .option('--dry-run', 'show the change without applying it')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket service remove service:shop')
     .action(async (name: string, options: ChangeOptions, command: Command) => {
@@ -61,16 +72,16 @@ export function declareService(program: Command, end: End): void {
     });
   service
     .command('add [kind] [name]')
-    .description('keep something running: address, filesystem, web, database; parts may go together')
-    .option('--address <address>', 'an address for clients, which moves with it: 10.20.0.80 or 10.20.0.80/24')
-    .option('--unit <unit>', 'the unit of systemd, such as nginx or postgresql@15-main')
-    .option('--device <device>', 'a file system that all nodes see: UUID=..., /dev/disk/by-id/...')
-    .option('--mount <folder>', 'where it is mounted (default: /srv/NAME)')
-    .option('--fstype <type>', 'ext4, xfs ... (default: mount finds out)')
-    .option('--drbd <resource>', 'the DRBD resource that holds the file system')
-    .option('--domain <name>', 'its failover domain')
-    .option('--dry-run', 'show the change, do nothing')
-    .option('-y, --yes', "don't ask")
+    .description('add a service of kind address, filesystem, web or database; resources can be combined')
+    .option('--address <address>', 'floating IP address for clients, such as 10.20.0.80 or 10.20.0.80/24')
+    .option('--unit <unit>', 'systemd unit, such as nginx or postgresql@15-main')
+    .option('--device <device>', 'shared device with a file system, such as UUID=... or /dev/disk/by-id/...')
+    .option('--mount <directory>', 'mount point (default: /srv/NAME)')
+    .option('--fstype <type>', 'file system type, such as ext4 or xfs (default: detected by mount)')
+    .option('--drbd <resource>', 'DRBD resource that holds the file system')
+    .option('--domain <name>', 'failover domain of the service')
+    .option('--dry-run', 'show the change without applying it')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -90,19 +101,22 @@ export function declareService(program: Command, end: End): void {
 }
 
 export function declareNode(program: Command, end: End): void {
-  const node = program.command('node').description('nodes of a cluster that stands');
+  const node = program
+    .command('node')
+    .description('add or remove cluster nodes')
+    .addHelpText('after', '\nExample:\n  picket node add 10.20.0.3');
   node
     .command('add <host>')
     .description(
-      'make a host a node: shows the change, copies the files, restarts the daemons one by one; services go on',
+      'add a host to the cluster; the daemons restart one at a time while the services keep running',
     )
-    .option('--bmc <address...>', 'its management controller (default: as the host tells)')
-    .option('--bmc-user <user...>', "the controller's user")
-    .option('--bmc-password-file <file...>', 'file with the password, - for standard input')
+    .option('--bmc <address...>', "address of the host's BMC (default: detected on the host)")
+    .option('--bmc-user <user...>', 'BMC user')
+    .option('--bmc-password-file <file...>', 'file with the BMC password, or - for standard input')
     .option('--bmc-agent <agent...>', 'fence agent (default: fence_ipmi)')
-    .option('--no-fencing', 'go on where nothing can switch it off')
-    .option('--dry-run', 'show the change, do nothing')
-    .option('-y, --yes', "don't ask")
+    .option('--no-fencing', 'allow a node without a fence device')
+    .option('--dry-run', 'show the change without applying it')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -114,9 +128,9 @@ export function declareNode(program: Command, end: End): void {
     });
   node
     .command('remove <node>')
-    .description('have a node leave for good: its services move away, the others go on without it')
-    .option('--dry-run', 'show the change, do nothing')
-    .option('-y, --yes', "don't ask")
+    .description('remove a node permanently, after moving its services to other nodes')
+    .option('--dry-run', 'show the change without applying it')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket node remove n3')
     .action(async (name: string, options: ChangeOptions, command: Command) => {

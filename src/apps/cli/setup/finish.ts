@@ -1,4 +1,4 @@
-/** Carries a plan out on all hosts: the files, their check, the test of the fence devices, the start. */
+/** Executes a plan on all hosts: copies and checks the files, tests the fence devices, and starts Picket. */
 
 import type { FencePath } from '#src/api/types/commands.ts';
 import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
@@ -11,12 +11,11 @@ import { HostError, type Millis } from '#src/host/ports.ts';
 import type { SetupHost } from './hosts.ts';
 import type { Plan } from './plan.ts';
 
-/** What became of one host. */
 export interface HostOutcome {
   readonly node: string;
-  /** By path; empty for a host that was not reached. */
+  /** The result for each path. Empty if the host was unreachable. */
   readonly files: Readonly<Record<string, Placed>>;
-  /** What a person has to see to; empty when all is well. */
+  /** Problems that require an operator. */
   readonly problems: readonly string[];
 }
 
@@ -24,22 +23,22 @@ const CHECK_WITHIN: Millis = 60_000;
 const TEST_WITHIN: Millis = 300_000;
 const START_WITHIN: Millis = 120_000;
 
-/** Puts the files on the host, and has its own picket check them. */
+/** Copies the files to the host and runs `picket check` there. */
 export async function equip(host: SetupHost, { files }: Plan, picket: string): Promise<HostOutcome> {
   const { name: node, shell, reach, look } = host;
-  if (shell === undefined) return { node, files: {}, problems: [byHand(node, reach ?? node, files)] };
+  if (shell === undefined) return { node, files: {}, problems: [manualSteps(node, reach ?? node, files)] };
   try {
     const placed = await placeFiles(shell, files);
     const others = [...placed].filter(([, how]) => how === 'other').map(([path]) => path);
     const problems = others.length > 0 ? [otherFiles(node, reach, others)] : [];
     if (look?.picket === 'missing' && reach !== undefined)
-      problems.push(`Picket is not installed on ${node}: docs/install.md`);
+      problems.push(`Picket is not installed on ${node}. See docs/install.md`);
     else if (others.length === 0) {
       const { code, stdout } = await shell.run(`${PATH_LINE}${picket} check 2>&1`, CHECK_WITHIN);
-      const said = stdout
+      const findings = stdout
         .split('\n')
         .filter((line) => /: (?:error|warning): |^(?:error|warning): /.test(line));
-      problems.push(...said, ...(code !== 0 && said.length === 0 ? [stdout.trim()] : []));
+      problems.push(...findings, ...(code !== 0 && findings.length === 0 ? [stdout.trim()] : []));
     }
     return { node, files: Object.fromEntries(placed), problems };
   } catch (error) {
@@ -47,35 +46,36 @@ export async function equip(host: SetupHost, { files }: Plan, picket: string): P
     return {
       node,
       files: {},
-      problems: [`${node}: ${error.message}; the same command goes on where this one ended`],
+      problems: [`${node}: ${error.message}. Run the same command again to resume`],
     };
   }
 }
 
-/** The commands for a host that root can't log in to from here. */
-function byHand(node: string, reach: string, files: Plan['files']): string {
+/** Instructions for a host that does not accept an SSH login as root. */
+function manualSteps(node: string, reach: string, files: Plan['files']): string {
   const paths = files.map(({ path }) => path);
   const target = `root@${reach.includes(':') ? `[${reach}]` : reach}`;
   const steps: readonly Pick<Step, 'command'>[] = [
     { command: ['ssh', `root@${reach}`, 'install', '-d', '-m', '700', '/etc/picket'] },
     { command: ['scp', '-p', ...paths, `${target}:/etc/picket/`] },
   ];
-  return `${node} has no files yet, as root can't log in there by ssh. As soon as that works, run picket init again, or type:
+  return `The files were not copied to ${node} because the SSH login as root failed. Once it works, run picket init again, or run:
 ${steps.map((step) => `  ${commandLine(step)}`).join('\n')}
-Any other way will do that leaves them to root alone.`;
+You can copy the files in any other way, as long as only root can read them.`;
 }
 
 function otherFiles(node: string, reach: string | undefined, paths: readonly string[]): string {
-  const what = `${node} has another ${listed(paths)}, which was left as it is`;
+  const what = `${node} has a different ${listed(paths)}, which was not changed`;
   if (paths.includes(KEY_FILE))
-    return `${what}: with different keys nodes refuse each other. Keep one key: ${commandLine({ command: ['scp', '-p', KEY_FILE, `root@${reach ?? node}:${KEY_FILE}`] })}`;
-  if (paths.includes(CLUSTER_FILE)) return `${what}: picket config push puts one in force on all nodes`;
-  return `${what}: remove it if it is of no use any more, then run picket init again`;
+    return `${what}. Nodes with different keys reject each other. To use this host's key, run: ${commandLine({ command: ['scp', '-p', KEY_FILE, `root@${reach ?? node}:${KEY_FILE}`] })}`;
+  if (paths.includes(CLUSTER_FILE))
+    return `${what}. Use picket config push to apply one version on all nodes`;
+  return `${what}. If it is no longer needed, remove it and run picket init again`;
 }
 
 /**
- * Tries the devices of each node from all others; from here where no other host can be asked. Nothing is switched. Never
- * rejects for a host that does not answer.
+ * Tests each node's fence devices from all other hosts, or from this host if no other is available. No node is fenced.
+ * An unresponsive host does not cause a rejection.
  */
 export async function testFences({ config, hosts }: Plan, picket: string): Promise<readonly FencePath[]> {
   const able = hosts.filter(({ shell, look }) => shell !== undefined && look?.picket !== 'missing');
@@ -106,11 +106,10 @@ async function testFrom(host: SetupHost, node: string, picket: string): Promise<
     },
   ];
   try {
-    const words = commandLine({ command: ['fence', node, '--test', '--json'] });
-    const { stdout } = (await host.shell?.run(
-      `${PATH_LINE}${program} ${words} 2>/dev/null`,
-      TEST_WITHIN,
-    )) ?? { stdout: '' };
+    const args = commandLine({ command: ['fence', node, '--test', '--json'] });
+    const { stdout } = (await host.shell?.run(`${PATH_LINE}${program} ${args} 2>/dev/null`, TEST_WITHIN)) ?? {
+      stdout: '',
+    };
     const answer = JSON.parse(stdout) as {
       readonly paths?: readonly FencePath[];
       readonly message?: string;
@@ -118,15 +117,15 @@ async function testFrom(host: SetupHost, node: string, picket: string): Promise<
     };
     return answer.paths !== undefined && answer.paths.length > 0
       ? answer.paths
-      : failed(answer.message ?? answer.error ?? 'no answer');
+      : failed(answer.message ?? answer.error ?? 'no response');
   } catch (error) {
-    return failed(error instanceof HostError ? error.message : 'no answer');
+    return failed(error instanceof HostError ? error.message : 'no response');
   }
 }
 
-/** Starts picketd there, now and at each boot. Resolves with the reason when that failed. */
+/** Enables and starts picketd on the host. Resolves with the reason if that fails. */
 export async function start({ name, shell }: SetupHost): Promise<string | undefined> {
-  if (shell === undefined) return `${name}: systemctl enable --now picket has to be typed there`;
+  if (shell === undefined) return `${name}: run systemctl enable --now picket on that host`;
   try {
     const { code, stdout } = await shell.run(`${PATH_LINE}systemctl enable --now picket 2>&1`, START_WITHIN);
     return code === 0 ? undefined : `${name}: ${oneLine(stdout.trim())}`;

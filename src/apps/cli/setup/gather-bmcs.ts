@@ -1,4 +1,4 @@
-/** Finds out how each node can be switched off: its management controller, tried as soon as it is known. */
+/** Determines how each node can be fenced, and tests each BMC as soon as its settings are known. */
 import { type Problem, perNode, readAgent, readIp } from '#src/apps/setup/answers.ts';
 import type { BmcAnswers } from '#src/apps/setup/cluster-text.ts';
 import type { TriedBmc } from '#src/apps/setup/try-device.ts';
@@ -18,15 +18,15 @@ export interface BmcDeps {
 }
 
 interface Bmcs {
-  /** By the node's name; none for a node that nothing can switch off. */
+  /** BMC settings by node name. Nodes without a BMC have no entry. */
   readonly of: ReadonlyMap<string, BmcAnswers>;
-  /** Nodes without one are reset by their own watchdogs. */
+  /** Whether nodes without a BMC use watchdog self-fencing. */
   readonly watchdog: boolean;
 }
 
 const AGENT = 'fence_ipmi';
 
-/** Adds the options that are missing to `missing` where nobody can be asked. */
+/** In non-interactive mode, required options that were not given are added to `missing`. */
 export async function gatherBmcs(
   options: BmcOptions,
   hosts: readonly SetupHost[],
@@ -39,13 +39,13 @@ export async function gatherBmcs(
   const watchdog = options.watchdog === true;
   if (watchdog && hosts.length === 2 && !hasWitness)
     throw new CliError(
-      '--watchdog counts on a majority: of two nodes, that takes a --witness on a third host (docs/witness.md)',
+      '--watchdog requires a majority, so a two-node cluster also needs a --witness on a third host (see docs/witness.md)',
       2,
     );
   const unwatched = watchdog ? hosts.find(({ look }) => look?.hasWatchdog === false) : undefined;
   if (unwatched !== undefined)
     throw new CliError(`--watchdog: ${unwatched.name} has no /dev/watchdog (docs/fencing.md)`);
-  /** The node that has this controller: a second one with it would be switched off in its place. */
+  /** The node that already uses this BMC. If two nodes shared it, fencing would power off the wrong one. */
   const ownerOf = (ip: string | undefined): string | undefined =>
     [...of].find(([, bmc]) => bmc.ip === ip)?.[0];
   let before: BmcAnswers | undefined;
@@ -53,7 +53,7 @@ export async function gatherBmcs(
     const known = given.get(name) ?? {};
     const owner = ownerOf(known.ip);
     if (owner !== undefined) throw new CliError(`${known.ip} is the BMC of ${owner}, not of ${name}`, 2);
-    // A controller that the host has told of is of no use without a login.
+    // A detected BMC is unusable without credentials.
     const isUsable = known.ip !== undefined && (known.user ?? known.password) !== undefined;
     if (!isUsable && (options.fencing === false || watchdog)) continue;
     if (deps.asker === undefined) {
@@ -69,7 +69,7 @@ export async function gatherBmcs(
       before,
     );
     if (bmc !== undefined) of.set(name, bmc);
-    else if (!(await goesWithout(deps.asker, name))) throw new CliError('nothing was changed');
+    else if (!(await confirmNoFencing(deps.asker, name))) throw new CliError('canceled; nothing was changed');
     before = bmc ?? before;
   }
   return { of, watchdog };
@@ -83,12 +83,15 @@ async function givenBmcs(
   const { bmc = [], bmcAgent = [], bmcUser = [], bmcPasswordFile = [] } = options;
   const names = hosts.map(({ name }) => name);
   const [only] = names;
-  // Where only one node is meant, it needs no name.
+  // The node name is optional if there is only one node.
   if (names.length === 1 && bmc.length === 1 && !bmc[0]?.includes('='))
     return givenBmcs({ ...options, bmc: [`${only}=${bmc[0]}`] }, hosts, deps);
   const stray = bmc.find((value) => !names.some((name) => value.startsWith(`${name}=`)));
   if (stray !== undefined)
-    throw new CliError(`--bmc takes NODE=ADDRESS with one of ${names.join(', ')}, not ${stray}`, 2);
+    throw new CliError(
+      `--bmc requires NODE=ADDRESS, where NODE is one of ${names.join(', ')}, not ${stray}`,
+      2,
+    );
   const [addresses, agents, users, files] = [bmc, bmcAgent, bmcUser, bmcPasswordFile].map((each) =>
     perNode(each, names),
   );
@@ -126,7 +129,7 @@ interface Asked {
   readonly ownerOf: (ip: string) => string | undefined;
 }
 
-/** Asks for what is not known, and again when the device refuses it. Undefined: the node has none. */
+/** Prompts for missing settings, and again if the BMC rejects them. Returns undefined if the node has no BMC. */
 async function askForBmc(
   { asker, tryBmc }: BmcDeps & { readonly asker: Asker },
   { name: node, isHere, ownerOf }: Asked,
@@ -157,35 +160,37 @@ async function askForBmc(
     const bmc = { agent: known.agent ?? AGENT, ip: address, user, password };
     const { ok, why, power, right, privilege } = await tryBmc(node, bmc);
     if (ok && right !== 'no') {
-      asker.say(`  It answers: the power of ${node} is ${power ?? 'not told'}.`);
+      asker.say(`  The BMC responds. The power state of ${node} is ${power ?? 'unknown'}.`);
       return bmc;
     }
-    asker.say(ok ? `  ${user} has the privilege ${privilege}, and switching takes OPERATOR.` : `  ${why}`);
+    asker.say(
+      ok ? `  ${user} has the ${privilege} privilege, but power control requires OPERATOR.` : `  ${why}`,
+    );
     if (!ok && isHere)
-      asker.say('  Some do not answer the host that they are in; the other one tries it later.');
-    if (await agrees(asker, '  Keep it all the same', false)) return bmc;
+      asker.say('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
+    if (await agrees(asker, '  Keep these settings anyway', false)) return bmc;
     proposal = bmc;
   }
 }
 
 async function askForPassword(asker: Asker, node: string, before: BmcAnswers | undefined): Promise<string> {
   for (;;) {
-    const same = before === undefined ? '' : ', Enter for the same as before';
+    const same = before === undefined ? '' : '; press Enter to reuse the previous one';
     const password = await asker.secret(`  password (not shown${same})`);
     if (password !== '') return password;
     if (before !== undefined) return before.password;
-    asker.say(`  ${node}'s BMC needs a password`);
+    asker.say(`  ${node}'s BMC requires a password`);
   }
 }
 
-/** Says what it means that nothing can switch a node off: no cluster can make that good. */
-async function goesWithout(asker: Asker, node: string): Promise<boolean> {
+/** Explains the consequences of running a node without fencing, and asks for confirmation. */
+async function confirmNoFencing(asker: Asker, node: string): Promise<boolean> {
   asker.say(WITHOUT_FENCING(node));
-  return agrees(asker, `Go on, with ${node} confirmed by hand`, false);
+  return agrees(asker, `Continue with manual fencing for ${node}`, false);
 }
 
 export const WITHOUT_FENCING = (node: string): string =>
-  `When ${node} falls silent, nobody can prove that it is off, and what ran there starts nowhere else. The choices (docs/fencing.md):
-  a power switch   another fence agent, such as fence_apc_snmp: add it to cluster.xml afterwards
-  watchdogs        each host resets itself when it has lost the others: --watchdog, with three nodes, or two and a --witness
-  by hand          its services wait until you have made sure that it is off, and type: picket confirm-down ${node}`;
+  `If ${node} stops responding, Picket cannot confirm that it is off, so its services will not start on another node. The options are (see docs/fencing.md):
+  power switch   add another fence agent, such as fence_apc_snmp, to cluster.xml later
+  watchdog       each host resets itself when it loses contact: use --watchdog, with three nodes, or two and a --witness
+  manual         the services wait until you verify that the node is off and run: picket confirm-down ${node}`;

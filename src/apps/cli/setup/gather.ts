@@ -1,4 +1,4 @@
-/** Finds out what the first cluster.xml needs: from options, from the hosts themselves, and for the rest from a person. */
+/** Collects the settings for the first cluster.xml from the options, the hosts and interactive prompts. */
 import {
   type GivenHost,
   isProblem,
@@ -21,7 +21,7 @@ export interface GatherDeps extends BmcDeps {
 
 const DEFAULT_NAME = 'ha-cluster';
 
-/** The other hosts: as given, else as answered. */
+/** Determines the hosts from the options, or prompts for them. */
 export async function gatherHosts(
   options: InitOptions,
   own: SetupHost,
@@ -35,12 +35,12 @@ export async function gatherHosts(
   asker.say(`This host is ${own.name}.`);
   for (;;) {
     const isFirst = hosts.length === 1;
-    const question = isFirst ? 'Name or address of the other host' : 'Another host (Enter: no more)';
+    const question = isFirst ? 'Name or address of the second host' : 'Another host (press Enter to finish)';
     const answer = await askFor(asker, question, undefined, (text) => {
       if (text === '' && !isFirst) return 'no more';
       const host = readHost(text);
       const isKnown = hosts.some(({ name, reach }) => text === name || text === reach);
-      return isKnown ? { problem: `${text} is here already` } : host;
+      return isKnown ? { problem: `${text} was already added` } : host;
     });
     if (typeof answer === 'string') return hosts;
     try {
@@ -52,12 +52,12 @@ export async function gatherHosts(
   }
 }
 
-/** Nobody knows a host of that name: a typing error, or one that has to be given by its address. */
+/** The host name does not resolve. It is misspelled, or the host must be specified by address. */
 class UnknownHost extends CliError {}
 
 const UNKNOWN = /resolve hostname|name resolution|not known/i;
 
-/** Asks the host itself; a person for what it does not tell. */
+/** Inspects the host, and prompts for its name and address if it is unreachable. */
 export async function joinHost(
   given: GivenHost,
   { asker, open }: Pick<GatherDeps, 'asker' | 'open'>,
@@ -68,25 +68,26 @@ export async function joinHost(
     const { name } = found.look;
     if (given.name !== undefined && ips.length > 0 && given.name !== name)
       throw new CliError(
-        `the host at ${reach} is called ${name}, not ${given.name}; nodes have the names of their hosts`,
+        `the host at ${reach} is named ${name}, not ${given.name}. A node name must match its host name`,
       );
-    asker?.say(`  ${name} answers.`);
-    // An address alone only said where the host is.
+    asker?.say(`  Connected to ${name}.`);
+    // An address without a name only locates the host, and does not select a heartbeat network.
     return { name, reach, ips: given.name === undefined ? [] : ips, ...found };
   }
   if (ips.length === 0 && UNKNOWN.test(found.why))
-    throw new UnknownHost(`there is no host ${reach} (${found.why}): give its address`, 2);
-  const why = `root can't log in to ${reach} by ssh: ${found.why}`;
+    throw new UnknownHost(`unknown host ${reach} (${found.why}). Specify its address instead`, 2);
+  const why = `cannot log in to ${reach} as root over SSH: ${found.why}`;
   if (asker === undefined && (given.name === undefined || ips.length === 0))
-    throw new CliError(`${why}. Write --node NAME=ADDRESS, and the files can be copied there later`);
-  asker?.say(`  ${why}. Go on without; the files can be copied there later.`);
+    throw new CliError(`${why}. Use --node NAME=ADDRESS to continue, and copy the files there later`);
+  asker?.say(`  ${why}. You can continue and copy the files there later.`);
   const name =
-    given.name ?? (await askFor(must(asker), 'Its name, as uname -n says there', undefined, readName));
+    given.name ??
+    (await askFor(must(asker), 'Host name (the output of uname -n on that host)', undefined, readName));
   const known = ips.length > 0 ? ips : [await askFor(must(asker), `Address of ${name}`, undefined, readIp)];
   return { name, reach: known[0], ips: known, look: undefined, shell: undefined };
 }
 
-/** All answers. Throws CliError with every option that is missing where nobody can be asked. */
+/** Collects all settings. In non-interactive mode, it throws a CliError that lists all missing options. */
 export async function gatherAnswers(
   options: InitOptions,
   hosts: readonly SetupHost[],
@@ -94,7 +95,7 @@ export async function gatherAnswers(
 ): Promise<ClusterAnswers> {
   const { asker } = deps;
   const missing: string[] = [];
-  if (hosts.length < 2) missing.push('--node ADDRESS of the other host');
+  if (hosts.length < 2) missing.push('--node ADDRESS of the second host');
   const networks = hosts.length < 2 ? [] : must(heartbeatNetworks(hosts));
   const links =
     asker === undefined || options.node !== undefined
@@ -104,7 +105,7 @@ export async function gatherAnswers(
   const bmcs = await gatherBmcs(options, hosts, witness !== undefined, deps, missing);
   if (asker === undefined && options.yes !== true && options.dryRun !== true) missing.push('--yes');
   if (missing.length > 0)
-    throw new CliError(`there is no terminal to ask at; missing: ${missing.join(', ')}`, 2);
+    throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
   const nodes = hosts.map(({ name }, index): NodeAnswers => {
     const ips = links.map((link) => link.ips[index] ?? '');
     return { name, ips, bmc: bmcs.of.get(name) };
@@ -114,7 +115,7 @@ export async function gatherAnswers(
   const name =
     options.name !== undefined || asker === undefined
       ? must(readName(options.name ?? DEFAULT_NAME), '--name')
-      : await askFor(asker, 'Name of the cluster', DEFAULT_NAME, readName);
+      : await askFor(asker, 'Cluster name', DEFAULT_NAME, readName);
   return { name, links: links.map((link) => link.name), nodes, ping, witness, watchdog: bmcs.watchdog };
 }
 
@@ -129,19 +130,19 @@ async function chooseNetworks(
   const all = networks.map(({ name }) => name).join(' ');
   return askFor<readonly SharedNetwork[]>(
     asker,
-    'Networks for heartbeats, at best over separate switches',
+    'Heartbeat networks (preferably on separate switches)',
     all,
     (answer) => {
       const names = answer.split(/[\s,]+/);
       const unknown = names.find((name) => !networks.some((network) => network.name === name));
       return unknown === undefined
         ? networks.filter(({ name }) => names.includes(name))
-        : { problem: `there is no ${unknown}; choose from ${all}` };
+        : { problem: `unknown network ${unknown}. Choose from: ${all}` };
     },
   );
 }
 
-/** A router that both of two nodes have: one that finds itself cut off lets the other one go first. */
+/** Finds a router that both nodes can reach. A node that detects it is isolated lets its peer fence first. */
 async function gatherPing(
   { ping }: InitOptions,
   hosts: readonly SetupHost[],
@@ -154,14 +155,14 @@ async function gatherPing(
   const [first, ...others] = hosts.flatMap(({ look }) => (look === undefined ? [] : [look.gateways]));
   const router = first?.find((ip) => !taken.has(ip) && others.every((list) => list.includes(ip)));
   if (asker === undefined) return router;
-  const question = 'A router that both reach, to tell who is cut off (docs/witness.md; - for none)';
+  const question = 'Router that both nodes can ping to detect isolation (see docs/witness.md; - for none)';
   const answer = await askFor(asker, question, router ?? '-', (text) => (text === '-' ? text : readIp(text)));
   return answer === '-' ? undefined : answer;
 }
 
-/** The value; a problem with it becomes the error of the command. */
+/** Returns the value, or throws its problem as a usage error. */
 function must<T>(found: T | Problem | undefined, option = ''): T {
-  if (found === undefined) throw new CliError('there is no terminal to ask at', 2);
+  if (found === undefined) throw new CliError('cannot prompt without a terminal', 2);
   if (isProblem(found)) throw new CliError(`${option === '' ? '' : `${option}: `}${found.problem}`, 2);
   return found;
 }

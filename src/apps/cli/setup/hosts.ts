@@ -1,4 +1,4 @@
-/** The hosts that are to be nodes, each with a shell: this one, and those that root reaches by ssh. */
+/** The future cluster nodes, each with a root shell that is local or connected over SSH. */
 
 import type { GivenHost } from '#src/apps/setup/answers.ts';
 import { type HostLook, lookAt } from '#src/apps/setup/look.ts';
@@ -6,34 +6,34 @@ import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 
 export interface SetupHost {
   readonly name: string;
-  /** As given; empty where they are to be found. */
+  /** The specified addresses. Empty if they must be detected. */
   readonly ips: readonly string[];
   /** Name or address for ssh; undefined for this host. */
   readonly reach: string | undefined;
   readonly look: HostLook | undefined;
-  /** Undefined when root can't log in there. */
+  /** Undefined if the login as root failed. */
   readonly shell: Shell | undefined;
 }
 
 export type Reached =
   | { readonly look: HostLook; readonly shell: Shell }
-  /** Why root can't log in there, in ssh's words. */
+  /** The error message from ssh. */
   | { readonly why: string };
 
-/** Opens a shell of root on a host, or here without a name. */
+/** Opens a root shell on the given host, or on this host if none is given. */
 export type OpenShell = (reach?: string) => Shell;
 
-/** A person may have to look up a password. */
+/** The operator may need time to find a password. */
 const LOGIN: Millis = 180_000;
 
-/** Logs in and looks around. */
+/** Logs in and inspects the host. */
 export async function reachHost(open: OpenShell, { reach }: Pick<GivenHost, 'reach'>): Promise<Reached> {
   const shell = open(reach);
   try {
     const look = await lookAt(shell, LOGIN);
     if (look.isRoot) return { look, shell };
     shell.close();
-    return { why: 'the login is not root' };
+    return { why: 'the remote user is not root' };
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     shell.close();
@@ -41,7 +41,7 @@ export async function reachHost(open: OpenShell, { reach }: Pick<GivenHost, 'rea
   }
 }
 
-/** Runs work with shells that all end with it. */
+/** Runs `work`, and then closes all shells that it opened. */
 export async function withShells<P extends { readonly open: OpenShell }, T>(
   ports: P,
   work: (ports: P) => Promise<T>,

@@ -1,4 +1,4 @@
-/** `picket init`: from bare hosts to a cluster. What stands is never changed; run again, it completes what is missing. */
+/** `picket init`: sets up a cluster. It never changes existing files, and a second run adds whatever is missing. */
 
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { pathRows } from '#src/apps/cli/fence-test-command.ts';
@@ -21,12 +21,12 @@ import type { InitOptions } from './options.ts';
 import { firstPlan, has, type Plan, standingPlan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
-/** Longest wait for the nodes to meet: initdead, and the start of the daemons. */
-const MEET_WITHIN: Millis = 40_000;
+/** The time allowed for the cluster to form, which covers initdead and the start of the daemons. */
+const JOIN_TIMEOUT_MS: Millis = 40_000;
 
 const MOST_GUESTS = 3;
 
-/** Exit code 0 when every host has its files and every fence device works; 1 when something is left to do. */
+/** Returns exit code 0 if every host has its files and every fence device works, and 1 otherwise. */
 export async function initCommand(
   options: InitOptions,
   ports: SetupPorts = createSetupPorts(options.json !== true),
@@ -45,7 +45,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   if (!look.isRoot && options.dryRun !== true) throw new CliError('only root can set up a cluster');
   const own: SetupHost = { name: look.name, ips: [], reach: undefined, look, shell };
   const plan = await makePlan(options, own, ports);
-  const say = options.json === true ? (): void => {} : print;
+  const output = options.json === true ? (): void => {} : print;
   if (options.dryRun === true) {
     const xml = plan.files.at(-1)?.text;
     if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml }));
@@ -56,17 +56,17 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   for (const host of plan.hosts) {
     const outcome = await equip(host, plan, host.reach === undefined ? picket : 'picket');
     outcomes.push(outcome);
-    say(hostLine(outcome));
-    for (const problem of outcome.problems) say(`  ${problem.replaceAll('\n', '\n  ')}`);
+    output(hostLine(outcome));
+    for (const problem of outcome.problems) output(`  ${problem.replaceAll('\n', '\n  ')}`);
   }
-  for (const path of plan.missing) say(`no host has ${path}, which cluster.xml names`);
+  for (const path of plan.missing) output(`cluster.xml refers to ${path}, but no host has that file`);
   const fences = await testFences(plan, picket);
-  if (fences.length > 0) say(columns(pathRows(fences, palette()), width(), 0).join('\n'));
+  if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
   const started = await startAll(options, plan, ports);
-  // Only a cluster remembers a test: without this one, its status would ask for what was just done.
+  // Only a running cluster records a fence test. Without a second test, its status would ask for one.
   const isTogether = started.nodes.length === plan.config.nodes.length;
   if (started.areNew && isTogether && fences.every(({ ok }) => ok)) await testFences(plan, picket);
-  const isWell =
+  const succeeded =
     plan.missing.length === 0 &&
     started.problems.length === 0 &&
     outcomes.every(({ files }) => Object.values(files).some((how) => how === 'written' || how === 'same')) &&
@@ -74,32 +74,34 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     fences.every(({ ok }) => ok);
   if (options.json === true)
     print(
-      JSON.stringify({ ok: isWell, file: CLUSTER_FILE, hosts: outcomes, fences, started: started.nodes }),
+      JSON.stringify({ ok: succeeded, file: CLUSTER_FILE, hosts: outcomes, fences, started: started.nodes }),
     );
-  for (const problem of started.problems) say(oneLine(problem));
-  if (started.nodes.length > 0) say(`Picket runs on ${listed(started.nodes)}.`);
-  for (const line of nextSteps(plan, started.nodes)) say(line);
-  return isWell ? 0 : 1;
+  for (const problem of started.problems) output(oneLine(problem));
+  if (started.nodes.length > 0) output(`Picket is running on ${listed(started.nodes)}.`);
+  for (const line of nextSteps(plan, started.nodes)) output(line);
+  return succeeded ? 0 : 1;
 }
 
-/** Finds out what the hosts are to have, and shows it. Throws CliError when the user does not want it. */
+/** Builds and shows the plan. Throws CliError if the user declines it. */
 async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts): Promise<Plan> {
   const { asker, open, random } = ports;
-  const say = options.json === true ? (): void => {} : print;
+  const output = options.json === true ? (): void => {} : print;
   if (has(own, CLUSTER_FILE)) {
-    say(`${CLUSTER_FILE} is there already, and stays as it is; what its nodes lack is completed.`);
+    output(
+      `${CLUSTER_FILE} already exists and will not be changed. Missing files will be copied to its nodes.`,
+    );
     return standingPlan(own, [own], open, random);
   }
   const hosts = await gatherHosts(options, own, ports);
   const source = hosts.find((host) => has(host, CLUSTER_FILE));
   if (source !== undefined) {
-    say(`${source.name} has a ${CLUSTER_FILE} already: this host gets the same.`);
+    output(`${source.name} already has ${CLUSTER_FILE}, which will be copied to this host.`);
     return standingPlan(source, hosts, open, random);
   }
   const old = hosts.find(({ look }) => look?.hasOldConfig === true);
   if (old !== undefined)
     throw new CliError(
-      `${old.name} has a /etc/cluster/cluster.conf, which Picket can go on with: docs/migration-rgmanager.md. To begin anew, move it away first`,
+      `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
     );
   const answers = await gatherAnswers(options, hosts, ports);
   const plan = await firstPlan(answers, hosts, random);
@@ -108,8 +110,12 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     if (bmc === undefined && !answers.watchdog && asker === undefined) printError(WITHOUT_FENCING(name));
   if (options.dryRun === true) return plan;
   const where = listed(hosts.map(({ name }) => name));
-  if (options.yes !== true && asker !== undefined && !(await agrees(asker, `Write this to ${where}`, true)))
-    throw new CliError('nothing was changed');
+  if (
+    options.yes !== true &&
+    asker !== undefined &&
+    !(await agrees(asker, `Write this configuration to ${where}`, true))
+  )
+    throw new CliError('canceled; nothing was changed');
   return plan;
 }
 
@@ -120,11 +126,11 @@ function hostLine({ node, files, problems }: HostOutcome): string {
   const isThere = Object.values(files).includes('same');
   const what =
     written.length > 0
-      ? `written ${listed(written)}`
+      ? `wrote ${listed(written)}`
       : isThere
-        ? 'all files are there'
+        ? 'all files are already present'
         : 'nothing was written';
-  return `${node}: ${what}${problems.length === 0 ? '; picket check finds no problems' : ''}`;
+  return `${node}: ${what}${problems.length === 0 ? '; picket check found no problems' : ''}`;
 }
 
 async function startAll(
@@ -144,25 +150,25 @@ async function startAll(
     (options.start === true ||
       (options.start === undefined &&
         asker !== undefined &&
-        (await agrees(asker, `Start Picket on ${names} now, and at each boot`, true))));
+        (await agrees(asker, `Start Picket on ${names} now and at every boot`, true))));
   if (!isWanted) return { nodes: running, problems: [], areNew: false };
   const problems = (await Promise.all(idle.map(start))).filter((why) => why !== undefined);
-  if (problems.length === 0) await meet(hosts.length);
+  if (problems.length === 0) await waitForMembers(hosts.length);
   const areNew = problems.length === 0;
   return { nodes: areNew ? [...running, ...idle.map(({ name }) => name)] : running, problems, areNew };
 }
 
-/** Waits until the nodes are in one view, so that the next command finds a cluster. */
-async function meet(count: number): Promise<void> {
+/** Waits until all nodes are in one view, so that the operator's next command finds a working cluster. */
+async function waitForMembers(count: number): Promise<void> {
   const clock = createClock();
   const client = createControlClient(DEFAULT_SOCKET);
-  for (const until = clock.now() + MEET_WITHIN; clock.now() < until; await pause(clock, 200)) {
+  for (const until = clock.now() + JOIN_TIMEOUT_MS; clock.now() < until; await pause(clock, 200)) {
     const status = await client.status().catch(() => undefined);
     if (status?.view?.members.length === count) return;
   }
 }
 
-/** What comes after `picket init`: the commands that fit what was found on the hosts. */
+/** Suggests the next commands, based on what was found on the hosts. */
 function nextSteps(
   { config, hosts }: Pick<Plan, 'config' | 'hosts'>,
   running: readonly string[],
@@ -176,21 +182,21 @@ function nextSteps(
     ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
     ...(witness === undefined
       ? []
-      : [['picket-witness', `on ${witness.host}, with the same key: docs/witness.md`] as const]),
-    ['picket status', 'what is wrong, and what to type'],
+      : [['picket-witness', `on ${witness.host}, with the same key (see docs/witness.md)`] as const]),
+    ['picket status', 'show problems and how to fix them'],
     ...[...guests]
       .slice(0, MOST_GUESTS)
-      .map((name) => [`picket guest add ${name}`, 'a guest that libvirt has here'] as const),
+      .map((name) => [`picket guest add ${name}`, 'add this libvirt guest to the cluster'] as const),
     ...(resource === undefined
       ? []
       : [
           [
             `picket guest add NAME --disk-drbd ${resource}`,
-            'a guest on a disk that DRBD replicates',
+            'add a guest whose disk is replicated by DRBD',
           ] as const,
         ]),
-    ['picket service add', 'keep an address, a file system, a web server or a database running'],
-    ['picket fence NODE --reboot', 'the proof that fencing works, while that node carries nothing'],
+    ['picket service add', 'add an IP address, a file system, a web server or a database'],
+    ['picket fence NODE --reboot', 'verify that fencing works, while the node has no services'],
   ];
   const wide = Math.max(...steps.map(([command]) => command.length));
   return ['Next:', ...steps.map(([command, why]) => `  ${command.padEnd(wide)}   ${why}`)];

@@ -1,6 +1,6 @@
 /**
- * `picket node add|remove`: the change of cluster.xml, and all that daemons need for it. They take up nodes only when they start, so
- * the file goes to every host first, then each daemon is restarted, and in the end the file is put in force.
+ * `picket node add|remove`. Daemons read the node list only at startup, so the new cluster.xml is first copied to every
+ * host, then each daemon is restarted, and finally the file is applied.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -34,14 +34,14 @@ import { createSetupPorts, type SetupPorts } from './ports.ts';
 export type NodeOptions = BmcOptions & ChangeOptions;
 
 const RESTART_WITHIN: Millis = 120_000;
-const MEET_WITHIN: Millis = 90_000;
+const JOIN_TIMEOUT_MS: Millis = 90_000;
 
 interface DaemonHost {
   readonly name: string;
   readonly shell: Shell;
 }
 
-/** Exit code 0 when the host is a member, and the new file in force. */
+/** Returns exit code 0 once the host is a member and the new file is active. */
 export async function nodeAddCommand(
   client: ControlClient,
   host: string,
@@ -53,13 +53,13 @@ export async function nodeAddCommand(
     const given = must(readHost(host));
     const fresh = await joinHost(given, ports);
     if (findNode(config.nodes, fresh.name) !== undefined)
-      throw new CliError(`${fresh.name} is a node already`);
+      throw new CliError(`${fresh.name} is already a cluster node`);
     const missing = missingOptions(options, ports);
     const bmcs = await gatherBmcs(options, [fresh], false, ports, missing);
     if (missing.length > 0)
-      throw new CliError(`there is no terminal to ask at; missing: ${missing.join(', ')}`, 2);
+      throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
     const node = { name: fresh.name, ips: addressesOf(config, fresh), bmc: bmcs.of.get(fresh.name) };
-    // An id that was given once is never another host's.
+    // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
     const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
     const edited = must(addNode(text, node, id, config.heartbeat.links));
     good(edited.text);
@@ -69,29 +69,29 @@ export async function nodeAddCommand(
       ports,
     );
     if (fresh.shell === undefined)
-      throw new CliError(`root has to reach ${fresh.name} by ssh: it gets the files that way`);
+      throw new CliError(`copying the files to ${fresh.name} requires SSH access as root`);
     if (!(await isAgreed(edited, options, ports))) return 0;
     const secrets = passwordFiles([node]);
     await replaceEverywhere(olds, standing, edited, secrets);
     const [first] = olds;
-    const beside = first === undefined ? [] : await fetchFiles(first.shell, filesBeside(config));
-    await place({ name: fresh.name, shell: fresh.shell }, [...beside, ...secrets, fileOf(edited.text)]);
-    const say = options.json === true ? (): void => {} : print;
+    const supportFiles = first === undefined ? [] : await fetchFiles(first.shell, filesBeside(config));
+    await place({ name: fresh.name, shell: fresh.shell }, [...supportFiles, ...secrets, fileOf(edited.text)]);
+    const output = options.json === true ? (): void => {} : print;
     if (standing.client === undefined) {
-      say(
-        `${fresh.name} has all files. Picket does not run here: systemctl enable --now picket on every node`,
+      output(
+        `All files were copied to ${fresh.name}. Picket is not running on this host. Run systemctl enable --now picket on every node`,
       );
       return 0;
     }
-    await restartDaemons(olds, say);
-    await order(fresh.shell, fresh.name, 'systemctl enable --now picket');
+    await restartDaemons(olds, output);
+    await runOnNode(fresh.shell, fresh.name, 'systemctl enable --now picket');
     await membersAre({ name: fresh.name, shell: fresh.shell }, [...olds.map(({ name }) => name), fresh.name]);
-    say(`${fresh.name} is a member`);
+    output(`${fresh.name} joined the cluster`);
     return push(client, edited.text, `node ${fresh.name} was added`, { json: options.json === true });
   });
 }
 
-/** Exit code 0 when the node has left, and the file without it is in force. */
+/** Returns exit code 0 once the node has left and the new file is active. */
 export async function nodeRemoveCommand(
   client: ControlClient,
   name: string,
@@ -102,10 +102,10 @@ export async function nodeRemoveCommand(
     const node = findNode(standing.config.nodes, name);
     if (node === undefined)
       throw new CliError(
-        `there is no node ${name}; the nodes are ${listed(standing.config.nodes.map((one) => one.name))}`,
+        `unknown node ${name}. The cluster nodes are ${listed(standing.config.nodes.map((one) => one.name))}`,
       );
     if (isSameHost(node.name, await readHostname(createFiles())))
-      throw new CliError(`type this on another node: ${node.name} is the one that leaves`);
+      throw new CliError(`${node.name} cannot remove itself. Run this command on another node`);
     const edited = must(removeNode(standing.text, node.name));
     good(edited.text);
     const staying = standing.config.nodes.filter((one) => one !== node).map((one) => one.name);
@@ -114,16 +114,16 @@ export async function nodeRemoveCommand(
     const isGone = await hasLeft(client, node.name);
     if ('why' in leaving && !isGone)
       throw new CliError(
-        `${node.name} has to leave first, and root can't log in there (${leaving.why}). Type there: systemctl disable --now picket`,
+        `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
       );
     if (!(await isAgreed(edited, options, ports))) return 0;
-    const say = options.json === true ? (): void => {} : print;
-    // Its services move away, and nobody fences it.
-    if ('shell' in leaving) await order(leaving.shell, node.name, 'systemctl disable --now picket');
+    const output = options.json === true ? (): void => {} : print;
+    // A clean stop moves the node's services away and avoids a fence.
+    if ('shell' in leaving) await runOnNode(leaving.shell, node.name, 'systemctl disable --now picket');
     await replaceEverywhere(stays, standing, edited, []);
     if (standing.client === undefined) return 0;
-    say(`${node.name} has left`);
-    await restartDaemons(stays, say);
+    output(`${node.name} left the cluster`);
+    await restartDaemons(stays, output);
     return push(client, edited.text, `node ${node.name} was removed`, { json: options.json === true });
   });
 }
@@ -133,14 +133,14 @@ function asRoot(options: ChangeOptions, work: (ports: SetupPorts) => Promise<num
   return withShells(createSetupPorts(options.json !== true), work);
 }
 
-/** The file of this host, with its secrets: it has to be the version in force, as it goes to all hosts. */
+/** Reads this host's file with its secrets. It must match the active version, because it is copied to all hosts. */
 async function trueConfig(client: ControlClient): Promise<Standing> {
   const standing = await standingConfig(client);
   if (standing.client === undefined) return standing;
   const { file, digest } = await client.config.show();
   if (file?.digest !== digest)
     throw new CliError(
-      `${CLUSTER_FILE} of this host is not the version in force: picket config push ${CLUSTER_FILE}, or picket config restore --file`,
+      `${CLUSTER_FILE} on this host is not the active version. Run either picket config push ${CLUSTER_FILE} or picket config restore --file`,
     );
   return { ...standing, text: await readConfig(createFiles(), file.path) };
 }
@@ -156,7 +156,7 @@ function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: Setu
   return networks.map((network) => network.ips[1] ?? '');
 }
 
-/** Shells of these nodes. Throws CliError when root can't log in to one: then nothing is begun. */
+/** Opens shells on the given nodes. If a login fails, it throws CliError before anything is changed. */
 async function hostsOf(
   config: ClusterConfig,
   names: readonly string[],
@@ -170,7 +170,7 @@ async function hostsOf(
       : await reachHost(open, { reach: addresses[0]?.ip ?? name });
     if ('why' in found)
       throw new CliError(
-        `root can't log in to ${name} by ssh: ${found.why}. Nothing was changed; docs/cluster-xml.md has the way by hand`,
+        `cannot log in to ${name} as root over SSH: ${found.why}. Nothing was changed. For the manual procedure, see docs/cluster-xml.md`,
       );
     hosts.push({ name, shell: found.shell });
   }
@@ -199,7 +199,7 @@ async function replaceEverywhere(
 async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): Promise<void> {
   const placed = await placeFiles(shell, files);
   const other = [...placed].find(([, how]) => how === 'other');
-  if (other !== undefined) throw new CliError(`${name} has another ${other[0]}, which was left as it is`);
+  if (other !== undefined) throw new CliError(`${name} has a different ${other[0]}, which was not changed`);
 }
 
 function must<T>(found: T | Problem): T {
@@ -207,23 +207,24 @@ function must<T>(found: T | Problem): T {
   return found;
 }
 
-// Restarts the daemons of a cluster one after the other: what they take up only when they start, they then have.
-
-/** `say` gets a line for each. Throws CliError when a daemon does not come back into the view: the next one stays as it is. */
-async function restartDaemons(hosts: readonly DaemonHost[], say: (line: string) => void): Promise<void> {
+/**
+ * Restarts the daemons one at a time, so that they read the new node list. If a daemon does not rejoin, it throws
+ * CliError without restarting the remaining ones.
+ */
+async function restartDaemons(hosts: readonly DaemonHost[], output: (line: string) => void): Promise<void> {
   for (const host of hosts) {
     const { name, shell } = host;
-    await order(shell, name, 'systemctl restart picket');
+    await runOnNode(shell, name, 'systemctl restart picket');
     await membersAre(
       host,
       hosts.map((one) => one.name),
     );
-    say(`${name}: picketd has the new nodes, its services went on`);
+    output(`${name}: picketd restarted with the new node list, and its services kept running`);
   }
 }
 
-/** Runs one line there; a failure is the end of the command. */
-async function order(shell: Shell, node: string, line: string): Promise<void> {
+/** Runs a command on a node, and throws CliError if it fails. */
+async function runOnNode(shell: Shell, node: string, line: string): Promise<void> {
   const failed = (why: string): CliError => new CliError(`${node}: ${line} failed: ${why}`);
   try {
     const { code, stdout } = await shell.run(`${PATH_LINE}${line} 2>&1`, RESTART_WITHIN);
@@ -234,16 +235,16 @@ async function order(shell: Shell, node: string, line: string): Promise<void> {
   }
 }
 
-/** Waits until the daemon that has just started there is in one view with all of them. */
+/** Waits until the host's daemon is in a view with all of the given nodes. */
 async function membersAre({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
   const clock = createClock();
-  for (const until = clock.now() + MEET_WITHIN; clock.now() < until; await pause(clock, 500)) {
+  for (const until = clock.now() + JOIN_TIMEOUT_MS; clock.now() < until; await pause(clock, 500)) {
     const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
     const members = membersIn(stdout);
     if (names.every((one) => members.includes(one))) return;
   }
   throw new CliError(
-    `${name} is not back in the cluster: picket status says why. The daemons after it are as they were`,
+    `${name} did not rejoin the cluster, so the remaining daemons were not restarted. For details, run: picket status`,
   );
 }
 

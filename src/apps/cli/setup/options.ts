@@ -1,6 +1,6 @@
 /** Options of `picket init` and `picket node add`. */
 
-/** How nodes are switched off. */
+/** The fencing options. */
 export interface BmcOptions {
   readonly bmc?: readonly string[];
   readonly bmcAgent?: readonly string[];

@@ -1,4 +1,4 @@
-/** What a cluster's hosts are to have: the files that stand on one of them already, or the first ones. */
+/** Plans the files for each host, based on an existing configuration or on a new one. */
 import { agents } from '#src/agents/registry.ts';
 import { CLUSTER_FILE, filesBeside, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
 import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
@@ -14,20 +14,20 @@ import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
 
 export interface Plan {
   readonly config: ClusterConfig;
-  /** For every host; cluster.xml is the last. */
+  /** The files that every host needs, with cluster.xml last. */
   readonly files: readonly HostFile[];
-  /** In the order of the file. */
+  /** The hosts in the order of cluster.xml. */
   readonly hosts: readonly SetupHost[];
-  /** Files that cluster.xml names and no host has. */
+  /** Files that cluster.xml refers to but no host has. */
   readonly missing: readonly string[];
 }
 
-/** Whether the host has the file, so that it must not get another one. */
+/** Whether the host already has the file, in which case it must not be replaced. */
 export function has({ look }: SetupHost, path: string): boolean {
   return look?.files.some((name) => path.endsWith(`/${name}`)) === true;
 }
 
-/** The plan by the cluster.xml that `source` has. `known`: hosts that were reached before. */
+/** Builds the plan from the cluster.xml on `source`. `known` lists the hosts that are already connected. */
 export async function standingPlan(
   source: SetupHost,
   known: readonly SetupHost[],
@@ -37,7 +37,7 @@ export async function standingPlan(
   const shell = must(source.shell);
   const [file] = await fetchFiles(shell, [CLUSTER_FILE]);
   const text = file?.text ?? '';
-  const config = goodConfig(text, `${CLUSTER_FILE} of ${source.name}`);
+  const config = goodConfig(text, `${CLUSTER_FILE} on ${source.name}`);
   const hosts: SetupHost[] = [];
   for (const { name, addresses } of config.nodes) {
     const found = known.find((host) => isSameHost(host.name, name));
@@ -45,7 +45,7 @@ export async function standingPlan(
   }
   if (!hosts.some(({ reach }) => reach === undefined))
     throw new CliError(
-      `this host is no node of ${CLUSTER_FILE}${source.reach === undefined ? '' : ` of ${source.name}`}`,
+      `this host is not listed in ${CLUSTER_FILE}${source.reach === undefined ? '' : ` on ${source.name}`}`,
     );
   const wanted = filesBeside(config);
   const files = [...(await fetchFiles(shell, wanted))];
@@ -55,7 +55,7 @@ export async function standingPlan(
       if (other !== undefined && !files.some((one) => one.path === path))
         files.push(...(await fetchFiles(other, [path])));
   }
-  // Only where no host has a key nobody can be cut off by a new one.
+  // A new key is safe only if no host has one. Otherwise it could lock out a node.
   const isKeyless = !files.some(({ path }) => path === config.heartbeat.auth);
   if (isKeyless && hosts.every((host) => host.shell !== undefined))
     files.push({ path: config.heartbeat.auth, text: generateKey(random), mode: '600' });
@@ -68,7 +68,7 @@ export async function standingPlan(
   };
 }
 
-/** The plan for the first cluster.xml. A key that a host has already is the cluster's. */
+/** Builds the plan for a new cluster. If a host already has a key, that key is used. */
 export async function firstPlan(
   answers: ClusterAnswers,
   hosts: readonly SetupHost[],
@@ -89,7 +89,7 @@ export async function firstPlan(
 function goodConfig(text: string, name: string): ClusterConfig {
   const { config, problems } = loadConfig(text, name, agents);
   if (config !== undefined) return config;
-  throw new CliError(`${name} has errors, and nothing was changed:\n${formatProblems(problems).join('\n')}`);
+  throw new CliError(`${name} has errors, so nothing was changed:\n${formatProblems(problems).join('\n')}`);
 }
 
 async function joinNode(name: string, ip: string, open: OpenShell): Promise<SetupHost> {
@@ -98,6 +98,6 @@ async function joinNode(name: string, ip: string, open: OpenShell): Promise<Setu
 }
 
 function must(shell: Shell | undefined): Shell {
-  if (shell === undefined) throw new CliError('root can no longer log in there');
+  if (shell === undefined) throw new CliError('the SSH login as root no longer works');
   return shell;
 }

@@ -1,4 +1,4 @@
-/** What `picket init` and its relatives need of the world: shells on hosts, fence agents that run here, and a person. */
+/** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
 
 import { type TryPorts, testFromHere, tryBmc } from '#src/apps/setup/try-device.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -18,16 +18,16 @@ export interface SetupPorts extends GatherDeps {
 
 const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
 
-/** `mayAsk` false: nobody is asked, also where there is a terminal. */
+/** If `mayAsk` is false, there are no prompts, even on a terminal. */
 export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const asker = mayAsk ? terminalAsker() : undefined;
   const files = createFiles();
   const agentPorts = createTryPorts();
-  // An agent of ssh keys and the like are known by the environment.
+  // ssh needs the environment, for example to find ssh-agent.
   const env = Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
-  /** Without a terminal ssh must not wait for a word either. */
+  /** In non-interactive mode, ssh must not prompt either. */
   const mode = asker === undefined ? ['-o', 'BatchMode=yes'] : [];
   return {
     asker,
@@ -46,14 +46,14 @@ export function createSetupPorts(mayAsk: boolean): SetupPorts {
 /** The first line of a file; `-` is standard input. */
 async function readSecret(files: Files, path: string): Promise<string> {
   const data = await files.read(path === '-' ? '/dev/stdin' : path);
-  if (data === undefined) throw new CliError(`there is no file ${path}`);
+  if (data === undefined) throw new CliError(`${path} does not exist`);
   const [line = ''] = new TextDecoder().decode(data).split(/\r?\n/, 1);
   if (line === '')
-    throw new CliError(`${path === '-' ? 'standard input' : path} has no password in its first line`);
+    throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} contains no password`);
   return line;
 }
 
-/** Tries a node's devices from this host, by cluster.xml. */
+/** Tests a node's configured fence devices from this host. */
 export function createTester(): (
   ...about: Tail<Parameters<typeof testFromHere>>
 ) => ReturnType<typeof testFromHere> {

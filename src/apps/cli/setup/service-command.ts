@@ -1,4 +1,4 @@
-/** `picket service add`: the usual kinds of services, written as docs/agents.md has them, on what the hosts really have. */
+/** `picket service add`: adds a common kind of service as described in docs/agents.md, after checking the hosts. */
 
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
@@ -31,7 +31,7 @@ const PING_WITHIN = 10_000;
 interface UnitThere {
   readonly node: string;
   readonly shell: Shell;
-  /** Units that systemd starts at boot, or that run. */
+  /** Units that are enabled or running. */
   readonly busy: readonly string[];
 }
 
@@ -43,7 +43,7 @@ interface UnitSurvey {
 const WITHIN: Millis = 30_000;
 const STOP_WITHIN: Millis = 120_000;
 
-/** Exit code 0 when the service is in cluster.xml, in force on all nodes. */
+/** Returns exit code 0 once the service is in the active cluster.xml on all nodes. */
 export function serviceAddCommand(
   client: ControlClient,
   given: { readonly kind: string | undefined; readonly name: string | undefined },
@@ -62,10 +62,10 @@ async function add(
   const standing = await standingConfig(client);
   const kind = await readKind(given.kind, asker);
   if (given.name === undefined && asker === undefined)
-    throw new CliError('the service needs a name: picket service add KIND NAME', 2);
+    throw new CliError('a service name is required: picket service add KIND NAME', 2);
   const name =
     given.name === undefined && asker !== undefined
-      ? await askFor(asker, 'Its name', undefined, (text) => text)
+      ? await askFor(asker, 'Service name', undefined, (text) => text)
       : (given.name ?? '');
   if (kind === 'guest') {
     const { drbd, ...others } = options;
@@ -76,47 +76,47 @@ async function add(
   const parts = await withDevice(found, shell);
   if (parts.address !== undefined) await refuseAddress(parts.address, shell);
   const edited = addToRm(standing.text, serviceLines(name, parts, options.domain));
-  if ('problem' in edited) throw new CliError(`cluster.xml can't be changed: ${edited.problem}`);
+  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
   good(edited.text);
-  const say = options.json === true ? (): void => {} : print;
+  const output = options.json === true ? (): void => {} : print;
   if (kind.word === 'database' && parts.fileSystem === undefined)
-    say(`Without a --device each node has its own data: what ${name} writes stays on the node where it ran.`);
+    output(
+      `Without --device, each node has its own data. Data that ${name} writes does not move with the service.`,
+    );
   const survey =
     parts.unit === undefined
       ? undefined
       : await surveyUnit(parts.unit, standing.config, await readHostname(createFiles()), open);
   if (survey !== undefined && parts.unit !== undefined)
-    for (const line of surveyLines(survey, parts.unit)) say(line);
-  await tellWhatLacks(standing, edited.text, name, say);
+    for (const line of surveyLines(survey, parts.unit)) output(line);
+  await reportPrerequisites(standing, edited.text, name, output);
   if (!(await isAgreed(edited, options, ports))) return 0;
   for (const there of survey?.there ?? []) {
     const why = there.busy.length === 0 ? undefined : await takeOver(there);
-    if (why !== undefined) throw new CliError(`nothing was put in force: ${oneLine(why)}`);
+    if (why !== undefined) throw new CliError(`the change was not applied: ${oneLine(why)}`);
   }
   return putInForce(standing, edited, `service ${name} was added`, options, ports);
 }
 
-/** DRBD knows the device of its resource. */
+/** Gets the device of a DRBD resource from drbdadm. */
 async function withDevice(parts: ServiceParts, shell: Shell): Promise<ServiceParts> {
   const { drbd, fileSystem } = parts;
   if (drbd === undefined || fileSystem === undefined || fileSystem.device !== '') return parts;
   serviceName(drbd);
   const { stdout } = await shell.run(`${PATH_LINE}drbdadm sh-dev '${drbd}' 2>/dev/null`, PING_WITHIN);
   const [device = ''] = stdout.trim().split('\n');
-  if (device === '') throw new CliError(`drbdadm of this host knows no resource ${drbd}`);
+  if (device === '') throw new CliError(`drbdadm cannot find the resource ${drbd} on this host`);
   return { ...parts, fileSystem: { ...fileSystem, device } };
 }
 
-/** A service's address must be in a network of the hosts, and nobody's: two hosts with one address are both hard to reach. */
+/** A service address must be on a local network and unused. A duplicate address makes both hosts hard to reach. */
 async function refuseAddress(address: string, shell: Shell): Promise<void> {
   const ip = address.replace(/\/.*/, '');
   const route = await shell.run(`${PATH_LINE}ip route get ${ip} 2>&1`, PING_WITHIN);
   if (/ via |unreachable/.test(route.stdout))
-    throw new CliError(
-      `no interface of this host is in the network of ${ip}: no host could have that address`,
-    );
+    throw new CliError(`cannot use ${ip}: this host has no interface on that network`);
   const { code } = await shell.run(`${PATH_LINE}ping -c 1 -W 1 ${ip} >/dev/null 2>&1`, PING_WITHIN);
-  if (code === 0) throw new CliError(`${ip} answers already: a service needs an address that no host has`);
+  if (code === 0) throw new CliError(`${ip} already responds to ping. A service requires an unused address`);
 }
 
 function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly string[] {
@@ -124,22 +124,21 @@ function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly str
     ...there
       .filter(({ busy }) => busy.length > 0)
       .map(
-        ({ node, busy }) =>
-          `${node}: systemctl disable --now ${busy.join(' ')}   (Picket alone is to start it)`,
+        ({ node, busy }) => `${node}: systemctl disable --now ${busy.join(' ')}   (only Picket may start it)`,
       ),
     ...unknown.map(
       ([node, why]) =>
-        `${node} was not looked at (${why}); if ${unit} runs there, type there: systemctl disable --now ${unit}`,
+        `${node} was not checked (${why}). If ${unit} is running on that node, run this there: systemctl disable --now ${unit}`,
     ),
   ];
 }
 
-/** What the nodes lack for the new service: this one is asked here, the others by their daemons. */
-async function tellWhatLacks(
+/** Reports missing prerequisites for the new service. The other nodes are checked through their daemons. */
+async function reportPrerequisites(
   { client }: Standing,
   text: string,
   name: string,
-  say: (line: string) => void,
+  output: (line: string) => void,
 ): Promise<void> {
   const file = 'cluster.xml';
   const { config, fencePlaces } = loadConfig(text, file, agents);
@@ -148,22 +147,24 @@ async function tellWhatLacks(
   const others = client === undefined ? [] : (await client.config.check(text, file)).nodes;
   for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
     for (const problem of problems ?? []) {
-      // Units that systemd starts are taken care of.
+      // Enabled units are not reported, because this command disables them.
       const { area, code, message, path } = problem;
       const isEnabled = area === undefined ? legacy.isEnabledUnit(message) : code === 'unit-enabled';
       if (isEnabled || !path.includes(`/service[${name}]`)) continue;
       if (problem.severity === 'error')
-        throw new CliError(`${name} can't run so on ${node}: ${oneLine(formatProblem(problem))}`);
-      say(`${node}: ${oneLine(formatProblem(problem))}`);
+        throw new CliError(
+          `${name} cannot run on ${node} with these settings: ${oneLine(formatProblem(problem))}`,
+        );
+      output(`${node}: ${oneLine(formatProblem(problem))}`);
     }
 }
 
-/** What systemd starts the unit with, besides itself: Debian's postgresql.service starts all its clusters. */
+/** The unit, and any unit that starts it. On Debian, postgresql.service starts all PostgreSQL clusters. */
 function unitsOf(unit: string): readonly string[] {
   return /^postgresql@/.test(unit) ? ['postgresql.service', `${unit}.service`] : [`${unit}.service`];
 }
 
-// Takes a unit out of systemd's hands on all nodes, so that Picket alone starts it.
+// The unit is disabled on all nodes, so that only Picket starts it.
 
 async function surveyUnit(
   unit: string,
@@ -182,9 +183,9 @@ async function surveyUnit(
     const shell = open(isSameHost(node, hostname) ? undefined : addresses[0]?.ip);
     try {
       const { stdout } = await shell.run(`${PATH_LINE}${lines.join('\n')}`, WITHIN);
-      const told = stdout.trim().split(/\n\n+/);
+      const states = stdout.trim().split(/\n\n+/);
       const busy = names.filter((_, index) =>
-        /^(?:ActiveState=(?:active|activating|reloading)|UnitFileState=enabled)$/m.test(told[index] ?? ''),
+        /^(?:ActiveState=(?:active|activating|reloading)|UnitFileState=enabled)$/m.test(states[index] ?? ''),
       );
       there.push({ node, shell, busy });
     } catch (error) {
@@ -195,7 +196,7 @@ async function surveyUnit(
   return { there, unknown };
 }
 
-/** Stops the units there, and keeps systemd from starting them. Resolves with the reason when that failed. */
+/** Stops and disables the units on a node. Resolves with the reason if that fails. */
 async function takeOver({ node, shell, busy }: UnitThere): Promise<string | undefined> {
   const line = `${PATH_LINE}${commandLine({ command: ['systemctl', 'disable', '--now', ...busy] })} 2>&1`;
   const { code, stdout } = await shell.run(line, STOP_WITHIN);

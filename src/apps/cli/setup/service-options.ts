@@ -1,4 +1,4 @@
-/** Finds out what a new service is made of: from options, from what this host has, and for the rest from a person. */
+/** Collects the resources of a new service from the options, this host and interactive prompts. */
 import { isProblem, type Problem, readIp, readName } from '#src/apps/setup/answers.ts';
 import type { Offers } from '#src/apps/setup/offers.ts';
 import {
@@ -23,9 +23,9 @@ export interface ServiceOptions extends ChangeOptions {
 }
 
 const NONE = '-';
-const KIND_WORDS = SERVICE_KINDS.map(({ word }) => word);
+const KIND_NAMES = SERVICE_KINDS.map(({ word }) => word);
 
-/** `guest` has a command of its own. */
+/** `guest` is handled by a separate command. */
 export async function readKind(
   given: string | undefined,
   asker: Asker | undefined,
@@ -34,17 +34,17 @@ export async function readKind(
     text === 'guest'
       ? text
       : (SERVICE_KINDS.find(({ word }) => word === text) ?? {
-          problem: `"${text}" is no kind of service: ${[...KIND_WORDS, 'guest'].join(', ')}`,
+          problem: `unknown kind of service "${text}". Choose from: ${[...KIND_NAMES, 'guest'].join(', ')}`,
         });
   if (given === undefined && asker !== undefined) {
     for (const { word, summary } of SERVICE_KINDS) asker.say(`  ${word.padEnd(10)}  ${summary}`);
-    asker.say(`  ${'guest'.padEnd(10)}  a guest of libvirt`);
-    return askFor(asker, 'What is it', undefined, read);
+    asker.say(`  ${'guest'.padEnd(10)}  a libvirt guest`);
+    return askFor(asker, 'Kind of service', undefined, read);
   }
   return orFail(read(given ?? ''));
 }
 
-/** Throws CliError with all options that are missing where nobody can be asked. */
+/** In non-interactive mode, this throws a CliError that lists all missing options. */
 export async function gatherParts(
   kind: ServiceKind,
   name: string,
@@ -54,7 +54,7 @@ export async function gatherParts(
 ): Promise<ServiceParts> {
   const isAsked = (part: ServicePart): boolean => kind.needs === part || kind.offers.includes(part);
   const missing: string[] = [];
-  /** An option, or the answer; only what the kind needs has to be there. */
+  /** Returns the option's value or prompts for it. Only the part that the kind needs is required. */
   async function find<T>(
     part: ServicePart,
     given: T | undefined,
@@ -62,7 +62,7 @@ export async function gatherParts(
     option: string,
   ): Promise<T | undefined> {
     if (given !== undefined || !isAsked(part)) return given;
-    // With --yes only for what there is no service without.
+    // With --yes, only required parts are prompted for.
     if (asker !== undefined && (kind.needs === part || options.yes !== true)) return ask(asker);
     if (kind.needs === part) missing.push(option);
     return undefined;
@@ -89,7 +89,7 @@ export async function gatherParts(
   );
   if (asker === undefined && options.yes !== true && options.dryRun !== true) missing.push('--yes');
   if (missing.length > 0)
-    throw new CliError(`there is no terminal to ask at; missing: ${missing.join(', ')}`, 2);
+    throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
   return { drbd: options.drbd, fileSystem, address, unit };
 }
 
@@ -98,14 +98,13 @@ function givenFileSystem(
   { device, drbd, mount, fstype }: ServiceOptions,
 ): FileSystem | undefined {
   if (device === undefined && drbd === undefined) {
-    if (mount !== undefined)
-      throw new CliError('--mount needs the --device or the --drbd resource that is mounted there', 2);
+    if (mount !== undefined) throw new CliError('--mount requires --device or --drbd', 2);
     return undefined;
   }
   return { device: device ?? '', mountpoint: mount ?? `/srv/${name}`, type: fstype };
 }
 
-/** An address of a service, with the length of its network or without. */
+/** Parses a service address with an optional prefix length. */
 function readAddress(text: string): string | Problem {
   const [, ip = '', length] = /^([^/]*)(\/\d{1,3})?$/.exec(text) ?? [];
   const found = readIp(ip);
@@ -114,11 +113,13 @@ function readAddress(text: string): string | Problem {
 
 async function askForUnit(asker: Asker, known: readonly string[], { units }: Offers): Promise<string> {
   if (known.length > 1) asker.say(`  This host has ${known.join(', ')}.`);
-  return askFor<string>(asker, 'Unit of systemd', known[0], (text) => {
+  return askFor<string>(asker, 'systemd unit', known[0], (text) => {
     const unit = text.replace(/\.service$/, '');
     return units.includes(unit)
       ? unit
-      : { problem: `this host has no ${unit || 'such unit'}: systemctl list-unit-files shows all` };
+      : {
+          problem: `${unit || 'the unit'} is not installed on this host. To list the units, run: systemctl list-unit-files`,
+        };
   });
 }
 
@@ -130,26 +131,22 @@ async function askForFileSystem(
 ): Promise<FileSystem | undefined> {
   for (const { device, type, size } of volumes) asker.say(`  ${device}  ${type}, ${size}`);
   const isNeeded = kind.needs === 'fileSystem';
-  const question = isNeeded
-    ? 'Device that all nodes see'
-    : 'Device that all nodes see, for its data (- for none)';
+  const question = isNeeded ? 'Shared device' : 'Shared device for the data (- for none)';
   const device = await askFor<string>(asker, question, isNeeded ? volumes[0]?.device : NONE, (text) =>
     /^(?:\/dev\/.+|UUID=.+|LABEL=.+)$/.test(text) || (text === NONE && !isNeeded)
       ? text
-      : { problem: `"${text}" is no device, such as /dev/disk/by-id/... or UUID=...` },
+      : { problem: `"${text}" is not a device. Use /dev/disk/by-id/... or UUID=...` },
   );
   if (device === NONE) return undefined;
-  const mountpoint = await askFor<string>(asker, '  mounted at', `/srv/${name}`, (text) =>
-    text.startsWith('/') ? text : { problem: `"${text}" is no absolute path` },
+  const mountpoint = await askFor<string>(asker, '  mount point', `/srv/${name}`, (text) =>
+    text.startsWith('/') ? text : { problem: `"${text}" is not an absolute path` },
   );
   return { device, mountpoint, type: volumes.find((volume) => volume.device === device)?.type };
 }
 
 async function askForAddress(asker: Asker, kind: ServiceKind): Promise<string | undefined> {
   const isNeeded = kind.needs === 'address';
-  const question = isNeeded
-    ? 'Address that moves with it'
-    : 'Address for clients, which moves with it (- for none)';
+  const question = isNeeded ? 'Floating IP address' : 'Floating IP address for clients (- for none)';
   const found = await askFor<string>(asker, question, isNeeded ? undefined : NONE, (text) =>
     text === NONE && !isNeeded ? text : readAddress(text),
   );

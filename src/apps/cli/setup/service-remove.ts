@@ -1,4 +1,4 @@
-/** `picket service remove`: takes a service out of cluster.xml, and says before what happens to what runs. */
+/** `picket service remove`: removes a service from cluster.xml, after showing the effect on its resources. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import { diffLines } from '#src/apps/cli/config-diff-text.ts';
@@ -13,7 +13,7 @@ import { type ChangeOptions, good, isAgreed, putInForce, standingConfig } from '
 import { withShells } from './hosts.ts';
 import { createSetupPorts } from './ports.ts';
 
-/** Exit code 0 when it is out of cluster.xml on all nodes. */
+/** Returns exit code 0 once the service is removed on all nodes. */
 export async function serviceRemoveCommand(
   client: ControlClient,
   name: string,
@@ -25,7 +25,7 @@ export async function serviceRemoveCommand(
   const id = ids.find((one) => services.some((service) => (service.instanceOf ?? service.id) === one));
   if (id === undefined) throw new CliError(noSuchService(ids[0] ?? name, services));
   const edited = removeService(standing.text, id);
-  if ('problem' in edited) throw new CliError(`cluster.xml can't be changed: ${edited.problem}`);
+  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
   good(edited.text);
   if (standing.client !== undefined && options.json !== true) {
     const diff = await standing.client.config.diff(edited.text, 'cluster.xml');
@@ -38,7 +38,7 @@ export async function serviceRemoveCommand(
   );
 }
 
-/** Takes a service or guest out of a cluster.xml. `id`: `service:web` or `vm:web0`. */
+/** Removes a service or guest from the text. `id` includes the prefix, as in `service:web` or `vm:web0`. */
 export function removeService(text: string, id: string): EditedText | Problem {
   const [type = '', ...rest] = id.split(':');
   const name = rest.join(':');
@@ -46,6 +46,8 @@ export function removeService(text: string, id: string): EditedText | Problem {
     const found = places.find(
       (place) => place.name === type && place.path.at(-2) === 'rm' && nameOf(body, place) === name,
     );
-    return found === undefined ? { problem: `it has no ${id} of its own` } : [removal(body, found)];
+    return found === undefined
+      ? { problem: `${id} is not defined directly under <rm>` }
+      : [removal(body, found)];
   });
 }

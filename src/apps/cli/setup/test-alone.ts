@@ -1,4 +1,4 @@
-/** `picket fence NODE --test` where no daemon runs yet: this host alone tries the devices. */
+/** `picket fence NODE --test` without a daemon, which tests the devices only from this host. */
 import { agents } from '#src/agents/registry.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { FenceTestResult } from '#src/api/types/commands.ts';
@@ -11,7 +11,7 @@ import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
 import { createTester } from './ports.ts';
 
-/** Undefined when `error` is not that no daemon runs, or this host has no good cluster.xml that only root may read. */
+/** Returns undefined unless `error` means that picketd is down, the user is root, and cluster.xml is valid. */
 export async function testAlone(error: unknown, wanted: string): Promise<FenceTestResult | undefined> {
   if (!(error instanceof ControlError) || error.kind !== 'no-daemon' || process.getuid?.() !== 0)
     return undefined;
@@ -22,7 +22,7 @@ export async function testAlone(error: unknown, wanted: string): Promise<FenceTe
   const node = findNode(config.nodes, wanted);
   if (node === undefined)
     throw new CliError(
-      `there is no node ${wanted}; the nodes of this cluster are ${config.nodes.map(({ name }) => name).join(', ')}`,
+      `unknown node ${wanted}. The cluster nodes are ${config.nodes.map(({ name }) => name).join(', ')}`,
     );
   return createTester()(config, node, nodeOfHost(config.nodes, await readHostname(files))?.name);
 }

@@ -1,4 +1,4 @@
-/** `picket simulate`: finds the file and today's state, has the events played, prints what comes of them. */
+/** `picket simulate`: loads the configuration and the current state, simulates events, and prints the outcome. */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -31,10 +31,10 @@ export interface SimulateOptions {
   readonly socket?: string;
 }
 
-/** Files to look for, in this order, when none is named. */
+/** The default files, in search order. */
 const USUAL_FILES = ['/etc/picket/cluster.xml', '/etc/cluster/cluster.conf'];
 
-/** `given`: perhaps a file, then events. Exit code 0 when they were played, whatever came of them. */
+/** `given` is an optional file followed by events. Returns exit code 0 for any outcome of the simulation. */
 export async function simulateCommand(given: readonly string[], options: SimulateOptions): Promise<number> {
   try {
     return await answer(given, options);
@@ -48,39 +48,39 @@ async function answer(given: readonly string[], options: SimulateOptions): Promi
   const client = createControlClient(socketPath(options.socket));
   const { text, file, events } = await readGiven(given, client);
   const config = readPlayable({ text, file });
-  const look = { width: width(), palette: palette() };
+  const style = { width: width(), palette: palette() };
   if (options.events === true) {
-    print(eventsText(config, look));
+    print(eventsText(config, style));
     return 0;
   }
   if (options.all === true && events.length > 0)
-    throw new CliError(`--all plays every failure by itself; leave out "${events[0]}"`, 2);
+    throw new CliError(`--all simulates every failure and cannot be combined with "${events[0]}"`, 2);
   if (options.all !== true && events.length === 0)
     throw new CliError(
-      'what is to happen? such as: picket simulate "power off NODE"; --events lists all events, --all plays every failure',
+      'specify an event, for example: picket simulate "power off NODE". Use --events to list all events, or --all to simulate every failure',
       2,
     );
   const { startTime = [], bootTime } = options;
   const today =
-    options.fresh === true ? undefined : await todayOf(config.name, client, options.json === true);
+    options.fresh === true ? undefined : await currentStatus(config.name, client, options.json === true);
   const question = { text, file, today, startTimes: startTime, bootTime };
-  if (options.all === true) return playAll(question, config.name, options.json === true, look);
+  if (options.all === true) return simulateAll(question, config.name, options.json === true, style);
   const result = await whatIf(question, events);
-  print(options.json === true ? JSON.stringify(result, null, 2) : simulatedText(result, look));
+  print(options.json === true ? JSON.stringify(result, null, 2) : simulatedText(result, style));
   return 0;
 }
 
-async function playAll(question: Question, cluster: string, json: boolean, look: Look): Promise<number> {
+async function simulateAll(question: Question, cluster: string, json: boolean, style: Look): Promise<number> {
   const { count, rows } = await whatIfAnythingFails(question);
   const failures: FailureOutcome[] = [];
   const isWatched = process.stderr.isTTY && !json;
   for await (const row of rows) {
     failures.push(row);
-    if (isWatched) process.stderr.write(`\r${failures.length} of ${count} failures played`);
+    if (isWatched) process.stderr.write(`\r${failures.length} of ${count} failures simulated`);
   }
   if (isWatched) process.stderr.write('\r\u001b[K');
   const result = { cluster, asToday: question.today !== undefined, failures };
-  print(json ? JSON.stringify(result, null, 2) : everyFailureText(result, look));
+  print(json ? JSON.stringify(result, null, 2) : everyFailureText(result, style));
   return 0;
 }
 
@@ -90,50 +90,51 @@ interface Given {
   readonly events: readonly string[];
 }
 
-/** The first word is a file if there is one of that name, or if it looks like one. */
+/** The first argument is treated as a file if that file exists or the argument resembles a path. */
 async function readGiven(given: readonly string[], client: ControlClient): Promise<Given> {
   const files = createFiles();
   const [first = '', ...others] = given;
-  const looksSo = /^\S*(\/|\.(xml|conf)$)/.test(first);
+  const isPathLike = /^\S*(\/|\.(xml|conf)$)/.test(first);
   const isFile =
-    first !== '' && (looksSo || (await files.stat(first).catch(() => undefined))?.kind === 'file');
+    first !== '' && (isPathLike || (await files.stat(first).catch(() => undefined))?.kind === 'file');
   for (const file of isFile ? [first] : USUAL_FILES) {
     const found = await findConfig(files, file).catch((error: unknown) => {
-      // The group picket may ask the daemon, and not read the file.
+      // Members of the picket group may query the daemon but cannot read the file.
       if (isFile || !(error instanceof HostError) || error.code !== 'EACCES') throw error;
       return client.config.show();
     });
     if (found !== undefined) return { file, text: found.text, events: eventsOf(isFile ? others : given) };
   }
-  if (isFile) throw new CliError(`there is no file ${first}`);
+  if (isFile) throw new CliError(`${first} does not exist`);
   throw new CliError(
-    `there is neither ${USUAL_FILES.join(' nor ')}; name the file: picket simulate FILE EVENT`,
+    `neither ${USUAL_FILES.join(' nor ')} exists. Specify a file: picket simulate FILE EVENT`,
   );
 }
 
-/** An event is one argument, or all arguments are the words of one. Commas part events, too. */
+/** Each argument is an event, unless all are single words that form one event. Commas also separate events. */
 function eventsOf(given: readonly string[]): readonly string[] {
   const isOne = given.length > 1 && given.every((text) => !text.trim().includes(' '));
   const texts = isOne ? [given.join(' ')] : given;
   return texts.flatMap((text) => text.split(/,\s+/)).filter((text) => text.trim() !== '');
 }
 
-/** Status of the daemon here, if it is about this cluster. */
-async function todayOf(
+/** Returns the local daemon's status if it belongs to the same cluster. */
+async function currentStatus(
   name: string,
   client: ControlClient,
   isQuiet: boolean,
 ): Promise<StatusDocument | undefined> {
-  const tell = (why: string): undefined => {
-    if (!isQuiet) printError(`${why}: the simulation begins as after a start of all nodes`);
+  const startFresh = (why: string): undefined => {
+    if (!isQuiet) printError(`${why}, so the simulation begins with a fresh start of all nodes`);
   };
   try {
     const status = await client.status();
-    if (status.cluster !== name) return tell(`picketd here is of the cluster ${status.cluster}, not ${name}`);
-    if (status.view === null) return tell('picketd here is in no view of the cluster');
+    if (status.cluster !== name)
+      return startFresh(`the local picketd belongs to cluster ${status.cluster}, not ${name}`);
+    if (status.view === null) return startFresh('the local picketd has not joined the cluster');
     return status;
   } catch (error) {
-    if (error instanceof ControlError) return tell('picketd does not answer here');
+    if (error instanceof ControlError) return startFresh('the local picketd does not respond');
     throw error;
   }
 }

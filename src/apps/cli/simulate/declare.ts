@@ -5,19 +5,22 @@ import type { SimulateOptions } from './command.ts';
 export function declareSimulate(program: Command, done: (code: number) => void): void {
   program
     .command('simulate [file] [events...]')
-    .description("play what would happen, on this cluster's own cluster.xml; nothing real is touched")
-    .option('--all', 'every single failure, one after the other, in one table with what would help')
-    .option('--fresh', 'begin as after a start of all nodes, not as the cluster is today')
-    .option('--start-time <service=time...>', 'how long a service takes to start (else usual times)')
-    .option('--boot-time <time>', 'from power on until picketd runs (else 3 min)')
-    .option('--events', 'list all events that can be played, with the names of this file')
+    .description('simulate failures without affecting the cluster')
+    .option('--all', 'simulate each single failure, and show the outcomes and remedies in one table')
+    .option('--fresh', "begin with a fresh start of all nodes instead of the cluster's current state")
+    .option(
+      '--start-time <service=time...>',
+      'time that a service takes to start (default: typical for its resources)',
+    )
+    .option('--boot-time <time>', 'time from power-on until picketd is running (default: 3 min)')
+    .option('--events', 'list the available events, and the names that they accept')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
       `
-The daemons' own code decides, in virtual time, with the relations, times and fence methods of the file. Played are the hosts,
-networks, fence devices and resources: they do what the events say, else they work, and take the time that is usual for their type.
-Where picketd runs here, the cluster begins as it is now.
+The simulation runs the real daemon code in virtual time, with the dependencies, timings and fence methods from
+cluster.xml. Hosts, networks, fence devices and resources are simulated. They work normally, at typical speeds, unless
+an event changes that. If picketd is running on this host, the simulation begins with the cluster's current state.
 
 Examples:
   picket simulate "power off node2 at 10s" "power on node2 at 60s"

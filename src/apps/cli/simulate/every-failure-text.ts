@@ -1,4 +1,4 @@
-/** The table of `picket simulate --all`. Pure. */
+/** The table that `picket simulate --all` prints. */
 
 import type { Advice } from '#src/conditions/advise.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -15,28 +15,28 @@ export interface AllPlayed {
 
 const MOST_NAMES = 2;
 
-export function everyFailureText(played: AllPlayed, look: Look): string {
+export function everyFailureText(result: AllPlayed, style: Look): string {
   return [
-    look.palette.heading(everyFailureTitle(played)),
-    ...columns(everyFailureRows(played, look.palette), look.width, 0),
+    style.palette.heading(everyFailureTitle(result)),
+    ...columns(everyFailureRows(result, style.palette), style.width, 0),
     '',
-    'One of them as a story: picket simulate "EVENT"',
+    'To see the timeline of one failure, run: picket simulate "EVENT"',
   ].join('\n');
 }
 
 export function everyFailureTitle({ cluster, asToday }: Omit<AllPlayed, 'failures'>): string {
-  return `${cluster}, ${asToday ? 'as it is now' : 'after a start of all nodes'}: each failure by itself`;
+  return `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}: one failure at a time`;
 }
 
-/** The first row has the titles. */
+/** The first row contains the column headings. */
 export function everyFailureRows(
   { failures }: Pick<AllPlayed, 'failures'>,
   { dim, bad, good, careful }: Palette,
 ): readonly (readonly Cell[])[] {
-  const head = ['FAILS', 'STAYS UP', 'DOWN FOR A TIME', 'DOWN FOR GOOD', 'NEEDS A PERSON, AND WHAT HELPS'];
+  const head = ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'];
   const rows = failures.map((failure): readonly Cell[] => {
     const { events, alike, up, down, lost } = failure;
-    const like = alike.length === 0 ? '' : ` (and ${alike.length} like it)`;
+    const like = alike.length === 0 ? '' : ` (and ${alike.length} similar)`;
     return [
       {
         text: `${events.join(', ')}${like}`,
@@ -58,19 +58,20 @@ function downText({ down }: FailureOutcome): string {
   return `${down.length} for ${least === most ? '' : `${least} to `}${most}`;
 }
 
-/** What a person has to do, and the changes of cluster.xml with which it was played again. */
+/** The required operator actions, and the cluster.xml changes that helped in a repeated simulation. */
 function remedyText({ todo, helps, lost, apart, why }: FailureOutcome): string {
   const commands = lost.length === 0 ? [] : [...new Set(todo.flatMap(decisions))];
-  const person = commands.length === 0 ? [] : [`a person: ${commands.join(', ')}`];
-  const reason = lost.length > 0 && person.length === 0 ? why.slice(0, 1) : [];
-  const blocked = lost.length === 0 && apart.length > 0 ? ['nothing can fail over until it is repaired'] : [];
+  const manual = commands.length === 0 ? [] : [`operator action: ${commands.join(', ')}`];
+  const reason = lost.length > 0 && manual.length === 0 ? why.slice(0, 1) : [];
+  const blocked =
+    lost.length === 0 && apart.length > 0 ? ['failover is impossible until it is repaired'] : [];
   const help = helps.map(
-    ({ text, lost: stay }) => `helps: ${text}${stay > 0 ? ` (${stay} still down for good)` : ''}`,
+    ({ text, lost: stay }) => `suggestion: ${text}${stay > 0 ? ` (${stay} would still stay down)` : ''}`,
   );
-  return [...person, ...reason, ...blocked, ...help].join('; ') || '-';
+  return [...manual, ...reason, ...blocked, ...help].join('; ') || '-';
 }
 
-/** Commands on which only a person can decide, after a look at the host. */
+/** Commands that an operator may run only after inspecting the host. */
 function decisions({ steps }: Advice): readonly string[] {
   const kinds = ['node-is-off', 'service-is-stopped'];
   return steps.filter(({ condition }) => kinds.includes(condition?.kind ?? '')).map(commandLine);

@@ -1,4 +1,4 @@
-/** What `picket simulate` prints: a time line, where each service is in the end, and what a person has to do. Pure. */
+/** The output of `picket simulate`: a timeline, the final state of each service, and required operator actions. */
 
 import { firstOf, times } from '#src/conditions/words.ts';
 import { took } from '#src/config/lengths-of-time.ts';
@@ -9,30 +9,30 @@ import type { ServiceOutcome, Simulated, StoryLine } from '#src/sim/whatif/resul
 import { type Cell, columns, type Look } from '#src/views/columns.ts';
 
 const INDENT = 2;
-/** Names that one line spells out. */
+/** The maximum number of names listed on one line. */
 const MOST_NAMES = 3;
-/** Starts on one node that follow each other that closely are one line. */
+/** Starts on the same node within this interval are combined into one line. */
 const TOGETHER_MS: Millis = 60_000;
 
-export function simulatedText(result: Simulated, look: Look): string {
-  const { heading, careful } = look.palette;
+export function simulatedText(result: Simulated, style: Look): string {
+  const { heading, careful } = style.palette;
   const { cluster, asToday, notes, todo } = result;
-  const begin = `${cluster}, ${asToday ? 'as it is now' : 'after a start of all nodes'}`;
-  const table = (rows: readonly (readonly Cell[])[]): readonly string[] => columns(rows, look.width, INDENT);
+  const begin = `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}`;
+  const table = (rows: readonly (readonly Cell[])[]): readonly string[] => columns(rows, style.width, INDENT);
   return [
     heading(begin),
     ...table(notes.map((text) => [{ text }])),
-    ...table(storyRows(result.story, look)),
+    ...table(timelineRows(result.story, style)),
     '',
-    heading('In the end'),
-    ...table(outcomeRows(result, look)),
+    heading('Outcome'),
+    ...table(outcomeRows(result, style)),
     ...(todo.length === 0 ? [] : ['', careful('To do')]),
     ...table(todo.map(({ text, steps }) => [{ text, steps }])),
   ].join('\n');
 }
 
-/** The events of the file in their forms, each name once. */
-export function eventsText({ nodes, heartbeat, services }: ClusterConfig, look: Look): string {
+/** Lists the syntax of each event, and the names from cluster.xml that events accept. */
+export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style: Look): string {
   const forms = FORMS.filter(({ also }) => also !== true).map(({ words }) => [{ text: words }]);
   const names = (all: readonly string[]): string => (all.length === 0 ? '-' : firstOf(all, 12));
   const devices = nodes.flatMap(({ fence }) =>
@@ -44,13 +44,13 @@ export function eventsText({ nodes, heartbeat, services }: ClusterConfig, look: 
     ['SERVICE', names([...new Set(services.map(({ id, instanceOf }) => instanceOf ?? id))])],
     ['DEVICE', names([...new Set(devices)])],
   ].map((row) => row.map((text = '') => ({ text })));
-  const { heading } = look.palette;
+  const { heading } = style.palette;
   return [
-    heading('Events, each with "at TIME" behind it if it is not to happen at once'),
-    ...columns(forms, look.width, INDENT),
+    heading('Events (append "at TIME" to delay an event)'),
+    ...columns(forms, style.width, INDENT),
     '',
     heading('Names'),
-    ...columns(rows, look.width, INDENT),
+    ...columns(rows, style.width, INDENT),
   ].join('\n');
 }
 
@@ -60,10 +60,10 @@ interface Group {
   last: Millis;
 }
 
-/** One row for all services that come to the same node together. */
-function storyRows(story: readonly StoryLine[], { palette }: Look): readonly (readonly Cell[])[] {
+/** Services that arrive on the same node at about the same time share one row. */
+function timelineRows(story: readonly StoryLine[], { palette }: Look): readonly (readonly Cell[])[] {
   const groups: Group[] = [];
-  // Where services of one node go to many others, the nodes are one row, too.
+  // If the services spread over many nodes, those nodes share one row too.
   const targets = new Set(story.flatMap(({ name, node }) => (name === 'service.started' ? [node] : [])));
   const isSpread = targets.size > MOST_NAMES;
   for (const line of story) {
@@ -105,7 +105,7 @@ function togetherText(
   return `${services.length} services are ${what}${where}${until}: ${firstOf(services, MOST_NAMES)}`;
 }
 
-/** Services that fared alike are one row; those that nothing happened to, one line. */
+/** Services with the same outcome share one row, and so do all unaffected services. */
 function outcomeRows({ services, nodes }: Simulated, { palette }: Look): readonly (readonly Cell[])[] {
   const alike = new Map<string, ServiceOutcome[]>();
   for (const service of services) {
@@ -125,7 +125,7 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: Look): readonl
         ),
         paint,
       },
-      { text: fate(group) },
+      { text: outcomeText(group) },
     ];
   });
   const others = services.filter((service) => !touched.includes(service) && service.after !== null);
@@ -140,19 +140,21 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: Look): readonl
                   ? 'all services'
                   : `${others.length} other${others.length === 1 ? '' : 's'}`,
             },
-            { text: 'not touched' },
+            { text: 'not affected' },
           ],
         ];
   const away = nodes
     .filter(({ standing, on }) => standing !== 'member' || !on)
     .map(({ name, standing, on }) => [
       { text: name, paint: palette.careful },
-      { text: `${standing === 'member' ? 'not missed yet' : standing}, ${on ? 'has power' : 'off'}` },
+      {
+        text: `${standing === 'member' ? 'failure not detected yet' : standing}, ${on ? 'powered on' : 'powered off'}`,
+      },
     ]);
   return [...rows, ...rest, ...away];
 }
 
-function fate(group: readonly ServiceOutcome[]): string {
+function outcomeText(group: readonly ServiceOutcome[]): string {
   const [{ before, after, lost, twice, why, state } = group[0] as ServiceOutcome] = group;
   const places = firstOf([...new Set(group.flatMap((one) => one.after ?? []))], MOST_NAMES);
   const downs = group.map(({ down }) => down);
@@ -161,12 +163,13 @@ function fate(group: readonly ServiceOutcome[]): string {
     most === 0
       ? 'never down'
       : `down for ${took(least) === took(most) ? '' : `${took(least)} to `}${took(most)}`;
-  if (twice) return `ran on two nodes at once: a fence device says off of a node that is on`;
+  if (twice) return 'ran on two nodes simultaneously because a fence device reported a running node as off';
   const given = state === 'started' ? '' : `, ${state}`;
-  if (lost) return `${after === null ? 'down' : `may still run on ${places}`}${given}: ${why.join('; ')}`;
-  if (before === null) return `runs on ${places}, did not run before`;
-  if (before === after) return `runs on ${places} as before, ${time}`;
-  return `runs on ${places}, before that on ${before}; ${time}`;
+  if (lost)
+    return `${after === null ? 'down' : `may still be running on ${places}`}${given}: ${why.join('; ')}`;
+  if (before === null) return `running on ${places}, previously not running`;
+  if (before === after) return `running on ${places} as before, ${time}`;
+  return `running on ${places}, previously on ${before}; ${time}`;
 }
 
 function secondsText(at: Millis): string {

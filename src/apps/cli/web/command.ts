@@ -1,4 +1,4 @@
-/** `picket web`: a link to the web page of this node, which picket-web serves. Starts that where its unit does not run. */
+/** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
 import { askForLink, type Link, type LinkRequest, revokeLinks, webPlaces } from '#src/api/web-links.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -25,43 +25,47 @@ export interface WebOptions {
 
 const HOUR: Millis = 3_600_000;
 const MOST_HOURS = 8_760;
-/** Longest start of picket-web on a busy host. */
+/** The time that picket-web may need to start on a busy host. */
 const START_WITHIN: Millis = 20_000;
-const LOOK_MS: Millis = 100;
+const POLL_MS: Millis = 100;
 
-/** Exit code 0 when there is a link, or with --revoke none any more. */
+/** Returns exit code 0 once a link was printed or, with --revoke, all links are invalid. */
 export async function webCommand(options: WebOptions): Promise<number> {
   const json = options.json === true;
   const picketd = socketPath(options.socket);
   const { socket } = webPlaces(picketd);
   if (options.revoke === true) {
     const found = await revokeLinks(socket);
-    const text = found ? 'all links are void' : 'picket-web does not run: nobody sees anything';
+    const text = found
+      ? 'all links were revoked'
+      : 'picket-web is not running, so the web page is not accessible';
     print(json ? JSON.stringify({ ok: true, message: text }) : text);
     return 0;
   }
   const hours = Number(options.hours);
   if (!(hours > 0 && hours <= MOST_HOURS))
-    throw new CliError(`--hours ${options.hours}: give a number from 1 to ${MOST_HOURS}`, 2);
+    throw new CliError(`invalid --hours ${options.hours}: specify a number from 1 to ${MOST_HOURS}`, 2);
   const right = options.look === true ? 'look' : 'command';
   const wanted: LinkRequest = { right, length: hours * HOUR, who: user() };
   const running = await askForLink(socket, wanted);
   if (running !== undefined && options.listen !== undefined)
     throw new CliError(
-      'picket-web runs already: put --listen and what belongs to it into OPTIONS in /etc/default/picket-web, then: systemctl restart picket-web',
+      'picket-web is already running. Add --listen and its related options to OPTIONS in /etc/default/picket-web, then run: systemctl restart picket-web',
     );
   const link = running ?? (await start(picketd, socket, options, wanted));
   if (json) print(JSON.stringify({ ok: true, ...link, right }));
-  else tell(link, right, await readHostname(createFiles()));
+  else printLink(link, right, await readHostname(createFiles()));
   return 0;
 }
 
-function tell({ url, expires, port }: Link, right: LinkRequest['right'], host: string): void {
+function printLink({ url, expires, port }: Link, right: LinkRequest['right'], host: string): void {
   print(url);
-  const what = right === 'look' ? 'for looking only' : 'for commands, too: give it to nobody';
-  printError(`works until ${clockTime(expires, createClock().wall())}, ${what}`);
+  const what = right === 'look' ? 'The link is read-only.' : 'The link allows commands, so do not share it.';
+  printError(`Valid until ${clockTime(expires, createClock().wall())}. ${what}`);
   if (port !== null)
-    printError(`from another computer, type there first: ssh -L ${port}:127.0.0.1:${port} ${host}`);
+    printError(
+      `To open it on another computer, first run this there: ssh -L ${port}:127.0.0.1:${port} ${host}`,
+    );
 }
 
 async function start(
@@ -71,9 +75,9 @@ async function start(
   wanted: LinkRequest,
 ): Promise<Link> {
   const [files, clock] = [createFiles(), createClock()];
-  const folder = socket.replace(/\/[^/]*$/, '');
-  const log = `${folder}/web.log`;
-  await files.makeFolder(folder);
+  const directory = socket.replace(/\/[^/]*$/, '');
+  const log = `${directory}/web.log`;
+  await files.makeFolder(directory);
   await files.remove(log);
   const given = Object.entries({ socket: picketd, listen, certificate, key });
   const args = given.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
@@ -88,14 +92,14 @@ async function start(
     const link = await askForLink(socket, wanted);
     if (link !== undefined) return link;
     if (ended || clock.now() > deadline) break;
-    await pause(clock, LOOK_MS);
+    await pause(clock, POLL_MS);
   }
-  const said = Buffer.from((await files.read(log)) ?? []).toString('utf8');
+  const logText = Buffer.from((await files.read(log)) ?? []).toString('utf8');
   const why =
-    said
+    logText
       .trimEnd()
       .split('\n')
       .at(-1)
       ?.replace(/^picket-web: /, '') ?? '';
-  throw new CliError(`picket-web does not start: ${why === '' ? `see ${log}` : why}`);
+  throw new CliError(`picket-web failed to start: ${why === '' ? `see ${log}` : why}`);
 }

@@ -5,16 +5,16 @@ import type { WebOptions } from './command.ts';
 export function declareWeb(program: Command, done: (code: number) => void): void {
   program
     .command('web')
-    .description('print a link to the web page of this node')
-    .option('--look', 'a link for looking only: it gives no commands')
-    .option('--hours <number>', 'how long the link works', '12')
-    .option('--revoke', 'make all links void that this node has given')
+    .description("print a link to this node's web page")
+    .option('--look', 'create a read-only link')
+    .option('--hours <number>', 'hours until the link expires', '12')
+    .option('--revoke', 'revoke all links that this node has issued')
     .option(
       '--listen <address:port>',
-      'where picket-web does not run yet: start it there instead of on loopback',
+      'if picket-web is not running yet, start it on this address instead of loopback',
     )
-    .option('--certificate <file>', 'for that: the certificate, PEM')
-    .option('--key <file>', 'for that: its key, PEM')
+    .option('--certificate <file>', 'TLS certificate for --listen, in PEM format')
+    .option('--key <file>', 'private key of that certificate, in PEM format')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExamples:\n  picket web\n  picket web --look --hours 720')
     .action(async (_options: unknown, command: Command) => {

@@ -1,0 +1,83 @@
+/** Organizes `picket --help` by task, and explains the differences between similar commands. */
+import type { Command } from 'commander';
+
+/** Of several similar commands, one is listed under its task and the others are listed as specialized commands. */
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  'Get started': ['demo', 'init'],
+  'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
+  'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
+  'Maintain nodes': ['standby', 'online', 'reboot', 'restart-daemon', 'maintenance'],
+  'Configure the cluster': ['config', 'guest', 'service', 'node', 'check', 'simulate'],
+  'Fence and recover': ['fence', 'fences', 'confirm-down', 'drbd'],
+  'Specialized commands': [
+    'explain',
+    'migrate',
+    'relocate',
+    'stop',
+    'lock',
+    'unlock',
+    'reload',
+    'test',
+    'keygen',
+  ],
+};
+
+/** The second paragraph of a command's own help, by the command's full name. */
+const DETAILS: Readonly<Record<string, string>> = {
+  status:
+    'Start here. Use `picket why` for one service or node, and `picket doctor` to check all hosts in depth.',
+  why: 'For an overview of the cluster, use `picket status`. To see which nodes can run a service, use `picket explain`.',
+  explain: 'This command covers only placement. To find out why a service is down, use `picket why`.',
+  doctor:
+    'Unlike `picket status`, this command inspects the hosts, and also works if picketd is down. With guest names, it shows what prevents those guests from running on each node.',
+  check:
+    'This command validates a file and does not need picketd. To check a running cluster, use `picket doctor`.',
+  disable: 'The service stays down even if all nodes restart. Use `picket enable` to start it again.',
+  stop: 'The service starts again automatically when a node joins or fails, or the configuration changes. To keep it down, use `picket disable`.',
+  move: 'A guest is moved as with `picket migrate`, and any other service as with `picket relocate`. For a guest, the node may be omitted only if there is exactly one other member.',
+  migrate: 'Only guests can be migrated. `picket move` accepts both guests and other services.',
+  relocate:
+    'The service is stopped and started, even if it is a guest. To keep a guest running, use `picket move`.',
+  repair:
+    'The resources that are running are not interrupted. To restart the whole service, use `picket restart`.',
+  freeze:
+    'This command affects one service, until `picket thaw`. For all services, use `picket maintenance on`.',
+  maintenance:
+    'For one service, use `picket freeze`. To move the services off a node before you work on it, use `picket standby`.',
+  lock: 'Services are still monitored, stopped and restarted in place. To stop managing them altogether, use `picket maintenance on`.',
+  fence:
+    'Services on the node are not shut down. For a clean reboot, use `picket reboot`. To list past fences, use `picket fences`.',
+  fences: 'This command only shows the history. To fence a node, use `picket fence`.',
+  reload:
+    'To change the configuration, prefer `picket config push`, which takes any file and records a reason.',
+  'config push':
+    'Only the affected resources are restarted. To preview the change, use `picket config diff`.',
+  'config diff':
+    'The file is compared with the active configuration. To compare two files, use `picket test delta`.',
+  'test delta':
+    'This command compares two files and does not need picketd. To compare a file with the active configuration, use `picket config diff`.',
+};
+
+/** Call this after all commands are declared. */
+export function organizeHelp(program: Command): void {
+  for (const command of program.commands) {
+    const group = Object.entries(GROUPS).find(([, names]) => names.includes(command.name()));
+    if (group !== undefined) command.helpGroup(`${group[0]}:`);
+    addDetails(command, command.name());
+  }
+  const order = Object.values(GROUPS).flat();
+  const rank = (command: Command): number => order.indexOf(command.name()) + 1 || order.length + 1;
+  // Commander lists groups and commands in the order of this array.
+  (program.commands as Command[]).sort((one, other) => rank(one) - rank(other));
+  program
+    .commandsGroup('Specialized commands:')
+    .helpCommand('help [command]', 'show the help for a command')
+    .addHelpText('after', '\nRun `picket COMMAND --help` for the options of a command and an example.');
+}
+
+function addDetails(command: Command, name: string): void {
+  const details = DETAILS[name];
+  const summary = command.description();
+  if (details !== undefined) command.summary(summary).description(`${summary}\n\n${details}`);
+  for (const child of command.commands) addDetails(child, `${name} ${child.name()}`);
+}
