@@ -1,55 +1,55 @@
 /**
- * Interface of the agents: each starts, stops and monitors one type of resource. Most types are
- * tables in mapped/, the others files beside this one; `registry.ts` lists all. An agent knows host ports and its attributes, nothing of the cluster.
+ * The agent interface. An agent starts, stops and monitors one resource type, using only host ports and the resource's
+ * attributes. Most types are tables in mapped/; `registry.ts` lists all of them.
  */
 import type { Clock, Commands, Files, Log, Millis, ProcessId } from '#src/host/ports.ts';
 
 export interface Agent {
   readonly type: string;
-  /** Other names of the type in existing files. */
+  /** Alternative type names in rgmanager configurations. */
   readonly aliases: readonly string[];
-  /** Summary for the reference, one line. */
+  /** One-line summary for the reference. */
   readonly summary: string;
   readonly attributes: readonly AttributeSpec[];
   /** True when attributes beyond `attributes` are passed on (ocf). */
   readonly openAttributes: boolean;
-  /** The attribute that names a resource of this type, as existing files write it (any text). Without it: `name`. */
+  /** The attribute that identifies a resource of this type. Its value may be any text. Defaults to `name`. */
   readonly primary?: string;
-  /** Checks the attributes together. Called with inherited ones and the name filled in; pure. */
+  /** Validates the attributes as a set, after inherited values and the name have been filled in. */
   readonly review?: (attributes: Readonly<Record<string, string>>) => readonly AttributeFinding[];
   readonly timing: AgentTiming;
-  /** Starts the resource. Succeeds when it already runs. */
+  /** Starts the resource. Succeeds if it is already running. */
   start(operation: Operation): Promise<OperationResult>;
-  /** Stops the resource. Succeeds when it is stopped already. Anything but success means: it may still run (S7). */
+  /** Stops the resource. Succeeds if it is already stopped. After a failure, it may still be running (S7). */
   stop(operation: Operation): Promise<OperationResult>;
   /**
-   * Looks at the resource and changes nothing. Only a probe may end a migration that goes on by itself, which would
-   * make its answer void, or complete one that is over here (`leftFor`). `depth` 0 is the cheapest look.
+   * Checks the resource without changing it. Only a probe may abort an unsupervised migration, which would invalidate
+   * its result, or complete one that has finished on this host (`leftFor`). `depth` 0 is the cheapest check.
    */
   monitor(operation: Operation, depth: number): Promise<MonitorResult>;
-  /** Calls `changed` as soon as the resource may have died, before the next monitor. The result ends the watch. */
+  /** Calls `changed` as soon as the resource may have died. Returns a function that cancels the watch. */
   watch?(operation: Operation, changed: () => void): () => void;
   /**
-   * Why this host can't run the resource as it is configured, whatever is started; undefined when nothing speaks
-   * against it. Asked before a configuration comes in force. Changes nothing.
+   * Returns the reason why this host can never run the resource as configured, or undefined. Called before a
+   * configuration is applied. Has no side effects.
    */
   objection?(operation: Operation): Promise<string | undefined>;
-  /** Live migration; absent for types that can't migrate. */
+  /** Absent for types that do not support live migration. */
   readonly migration?: Migration;
   /**
-   * Makes the resource usable here, too, while it is in use at the source of a migration: a guest that stands on it is
-   * about to come. A stop ends that on the side that the guest has left. Absent for types that can't be on two nodes.
+   * Activates the resource on a migration's target while the source still uses it, for a guest that depends on it.
+   * The node that the guest leaves then stops it. Absent for types that cannot be active on two nodes.
    */
   share?(operation: Operation): Promise<OperationResult>;
-  /** Gives up, at the source of a migration, what keeps the target from a `share`. Absent for types that keep nothing. */
+  /** Releases any lock on the migration's source that would block `share` on the target. */
   lend?(operation: Operation): Promise<OperationResult>;
-  /** Whether the resource has a lockspace in the kernel's lock manager, which somebody has to lead; absent for types that have none. */
+  /** Whether the resource has a DLM lockspace, which requires a controlling daemon. */
   readonly hasLockspace?: (attributes: Readonly<Record<string, string>>) => boolean;
   /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
   readonly unitOf?: (resource: Operation['resource']) => string | undefined;
-  /** What a start needs on each node that may run the resource, all the time; absent for types that need nothing. */
+  /** Prerequisites that must be maintained on every node that may run the resource. */
   readonly groundwork?: Groundwork;
-  /** Timing that only the installed agent can tell (OCF metadata). Falls back to `timing`. */
+  /** Timing from the installed agent (OCF metadata). Falls back to `timing`. */
   timingOf?(operation: Operation): Promise<AgentTiming>;
 }
 
@@ -57,27 +57,27 @@ export interface Agent {
 export type UnitAccess = 'none' | 'owner' | 'operator';
 export type ManagedUnits = ReadonlyMap<string, UnitAccess>;
 
-/** Keeps ready what a start needs, whether the resource runs on this node or not: a replicated disk, connected. */
+/** Maintains the prerequisites of a start, such as a connected replica, even where the resource is stopped. */
 export interface Groundwork {
-  /** Puts it right, and starts nothing. Called at the daemon's start, and again whenever something may be wrong. */
+  /** Restores the prerequisites without starting the resource. Called at daemon startup and after a suspected fault. */
   restore(operation: Operation): Promise<OperationResult>;
-  /** Looks at it, and changes nothing. Cheap: it is asked every few seconds. */
+  /** Checks the prerequisites without changing them. Must be cheap, because it is called every few seconds. */
   look(operation: Operation): Promise<Unready>;
   /** Undoes `restore`. Called only while the resource is stopped here. */
   takeDown(operation: Operation): Promise<OperationResult>;
 }
 
-/** What speaks against a service on this node because of its groundwork, each in one line; absent when nothing does. */
+/** One-line reasons why the state of the prerequisites blocks an action on this node. */
 export interface Unready {
-  /** Against a start here, when it runs nowhere. */
+  /** Prevents a stopped service from starting here. */
   readonly start?: string;
-  /** Against taking it over from a node on which it runs. */
+  /** Prevents a running service from moving here. */
   readonly move?: string;
-  /** Against this node's going: others need what only it has. */
+  /** Prevents this node from leaving, because other nodes need data that only it has. */
   readonly leave?: string;
-  /** Only a person can mend it: putting it right again and again could do harm. */
+  /** An operator must fix the problem, because repeated calls to `restore` could do harm. */
   readonly byHand?: boolean;
-  /** Nothing of it is up on this node. */
+  /** None of the prerequisites is up on this node. */
   readonly down?: boolean;
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */
   readonly replica?: ReplicaState;
@@ -99,14 +99,14 @@ export interface ReplicaState {
 }
 
 /**
- * Live migration of a resource. The cluster calls `prepare` on the target, then `migrate` on the source, and then
- * `monitor` on both to find out which runs it, whatever the first two answered. The resource arrives paused. Until the source
- * reports a `handover` and the cluster calls `control` on the target, that copy is `unknown` to `monitor`, and a stop destroys it.
+ * Live migration of a resource. The cluster calls `prepare` on the target and `migrate` on the source. Regardless of
+ * their results, it then calls `monitor` on both to locate the resource. The resource arrives paused. Until the source
+ * reports a `handover` and the cluster calls `control` on the target, that copy is `unknown`, and a stop destroys it.
  */
 export interface Migration {
-  /** Checks, on the target, that it can take the resource and has what it needs for that. Touches nothing that runs. */
+  /** Verifies that the target can receive the resource. Does not affect anything that is running. */
   prepare(operation: Operation): Promise<OperationResult>;
-  /** Migrates, on the source. Aborts that at a cancel or before the timeout, so that the resource goes on here. */
+  /** Runs on the source. Aborts the migration when canceled or before the timeout, so the resource keeps running. */
   migrate(
     operation: Operation,
     target: MigrationTarget,
@@ -131,9 +131,9 @@ export interface MigrationTarget {
 }
 
 export interface MigrationProgress {
-  /** Progress from 0 to 100; undefined while nobody can tell. */
+  /** From 0 to 100; undefined if unknown. */
   readonly percent: number | undefined;
-  /** Progress for people: what is left, how fast. */
+  /** Human-readable progress, such as the remaining data and the transfer rate. */
   readonly words: string;
 }
 
@@ -142,35 +142,35 @@ export interface AttributeSpec {
   readonly type: 'string' | 'integer' | 'duration' | 'boolean' | 'path';
   readonly required: boolean;
   readonly default: string | undefined;
-  /** Two resources of the type may not have the same value. */
+  /** No two resources of the type may have the same value. */
   readonly unique: boolean;
-  /** Whether the value is never shown or logged. */
+  /** The value is never shown or logged. */
   readonly secret: boolean;
   readonly doc: string;
   /**
-   * Source of the value when the file gives none: `mountpoint` is that attribute of the resource around this one,
-   * `service%nfslock` that attribute of the nearest `service` around it. `required` is checked after that.
+   * Source of the value if the configuration omits it. `mountpoint` refers to that attribute of the parent resource,
+   * and `service%nfslock` to that attribute of the nearest enclosing `service`. `required` is checked afterward.
    */
   readonly inherit?: string;
   /** With `unique`: name of a group of types that share the set of values, e.g. every mount point. */
   readonly uniqueAmong?: string;
-  /** With `unique`: values with the same key count as the same. */
+  /** With `unique`: values with the same key are treated as equal. */
   readonly uniqueKey?: (value: string) => string;
-  /** Allowed values, in any case; the agent gets them as they are written here. */
+  /** Allowed values. Matching is case-insensitive, and the agent receives the spelling listed here. */
   readonly choices?: readonly string[];
-  /** Values of existing files, in small letters, each with the choice that it means. */
+  /** Maps legacy values, in lowercase, to choices. */
   readonly formerly?: Readonly<Record<string, string>>;
-  /** Whether case does not matter: the agent gets small letters. */
+  /** The value is case-insensitive, and the agent receives it in lowercase. */
   readonly anyCase?: true;
   /** Whether a change takes effect while the resource runs; otherwise it needs a stop and a start. */
   readonly reconfigurable?: boolean;
-  /** Why the attribute is accepted without effect, in words; a warning when it asks for something. */
+  /** Why the attribute has no effect. Enabling it produces a warning. */
   readonly ignored?: string;
-  /** Why an attribute of existing files is refused: no agent of today does it. An error when it asks for something. */
+  /** Why a legacy attribute is no longer supported. Enabling it is an error. */
   readonly refused?: { readonly reason: string; readonly hint: string };
 }
 
-/** Problem with a resource's attributes: `attribute` is the one to point at. */
+/** A problem with a resource's attributes, reported at the position of `attribute`. */
 export interface AttributeFinding {
   readonly severity: 'error' | 'warning';
   readonly attribute: string;
@@ -197,27 +197,27 @@ export interface Operation {
   readonly service: string;
   readonly nodeName: string;
   readonly clusterName: string;
-  /** Folder for files that must not survive a boot (pid files, agents' state), e.g. /run/picket. */
+  /** Directory for files that must not survive a reboot (PID files, agent state), such as /run/picket. */
   readonly runFolder: string;
   readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
   readonly log: Log;
   /** Deadline of the whole operation from now. */
   readonly timeout: Millis;
-  /** Aborted when nobody wants the result any more (a stop interrupts a start). */
+  /** Aborted when the result is no longer needed, for example when a stop interrupts a start. */
   readonly cancel: AbortSignal;
-  /** Called with each process group that the operation starts, so that a later daemon can end or await it. */
+  /** Called for each process group that the operation starts, so that a later daemon can kill it or wait for it. */
   readonly started: (process: ProcessId) => void;
-  /** Whether the service may run since an earlier version started it, which left fewer notes in the run folder. */
+  /** An earlier release, which wrote fewer markers to the run directory, may have started the service. */
   readonly unnoted?: boolean;
-  /** True for a monitor by which a daemon finds out what runs here at all, before anything was started. */
+  /** True for the one-time monitor that detects what is running on this host before anything is started. */
   readonly probe?: boolean;
-  /** With `probe`: the resource was started here, by an earlier daemon, and nobody has looked since. */
+  /** With `probe`: an earlier daemon started the resource here, and it has not been monitored since. */
   readonly unseen?: boolean;
   /** With `probe`: the resource is not expected here. The monitor must not change anything or wait for a transition. */
   readonly passive?: boolean;
   /** With a start: the systemd units of all resources that start together with this one. */
   readonly units?: readonly string[];
-  /** With `probe`: where the resource was to migrate from here. */
+  /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
   /** False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself. */
   readonly coordinatorResumes?: boolean;
@@ -225,37 +225,37 @@ export interface Operation {
 
 export type OperationResult =
   | { readonly ok: true }
-  /** `reason`: words for an administrator, one line. `timedOut`: the state is unknown now. */
+  /** `reason` is a one-line message for the operator. After `timedOut`, the state of the resource is unknown. */
   | {
       readonly ok: false;
       readonly reason: string;
       readonly timedOut: boolean;
       /**
-       * The agent refused before it did anything, as this host lacks what the resource needs or its attributes are
-       * wrong; by OCF's exit code. A stop that is refused as the start was has nothing to stop.
+       * The OCF exit code with which the agent refused to act, because of missing requirements or invalid attributes.
+       * If a stop is refused in the same way as the start, there is nothing to stop.
        */
       readonly unable?: Unable | undefined;
-      /** Only a reset of this host mends it: its kernel has given something up that can't be stopped any more. */
+      /** The kernel has abandoned the resource and cannot stop it, so the host must be reset. */
       readonly needsReset?: true;
       /** The resource was moved without Picket, possibly out of the cluster, so fencing this host would not stop it. */
       readonly movedAway?: true;
     };
 
-/** Wrong arguments, no permission, not installed, not configured: the numbers of OCF RA API 1.1 and LSB 5.0. */
+/** Exit codes of OCF RA API 1.1 and LSB 5.0: invalid arguments, no permission, not installed, not configured. */
 export type Unable = 2 | 4 | 5 | 6;
 
 export interface MonitorResult {
   /** `unknown`: the probe failed or timed out, so it may run. */
   readonly status: 'running' | 'not-running' | 'failed' | 'degraded' | 'unknown';
-  /** Empty for running and not-running when there is nothing to say. */
+  /** May be empty for `running` and `not-running`. */
   readonly reason: string;
-  /** With `degraded`: how far it has come by now. Shown, but no event each time. */
+  /** With `degraded`: recovery progress. It is displayed, but a change does not cause an event. */
   readonly progress?: MigrationProgress;
-  /** With `unknown`: this node lacks the program that the resource needs, so nothing here can have started it. */
+  /** With `unknown`: a required program is not installed, so the resource cannot have been started here. */
   readonly notInstalled?: boolean;
   /** With `failed`: see OperationResult. */
   readonly needsReset?: true;
-  /** With `unknown`: a migration of it may be under way, and can't be cancelled. Whoever has to know asks again. */
+  /** With `unknown`: a migration may be in progress and cannot be canceled. The caller should retry. */
   readonly migrating?: true;
   /** With `unknown`: a process of the resource exists on this host, although its state cannot be determined. */
   readonly alive?: true;
@@ -266,7 +266,7 @@ export interface MonitorResult {
 }
 
 export interface AgentRegistry {
-  /** Agent for a type or alias; undefined when this version has none. */
+  /** Returns the agent for a type or alias, or undefined if this release has none. */
   find(type: string): Agent | undefined;
   readonly types: readonly string[];
 }

@@ -1,31 +1,34 @@
-/** Reads the attributes of a resource, for the agents. The configuration was checked before, so reading is lenient. */
+/** Attribute helpers for agents. Parsing is lenient because the configuration has already been validated. */
 import { parseDuration } from '#src/config/duration.ts';
 import { shortened } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export type Attributes = Readonly<Record<string, string>>;
 
-/** Milliseconds; `fallback` when the attribute is absent or no time. */
+/** Returns `fallback` if the attribute is absent or not a valid duration. */
 export function durationOf(attributes: Attributes, name: string, fallback: Millis): Millis {
   const text = attributes[name];
   return text === undefined ? fallback : (parseDuration(text, 'rgmanager') ?? fallback);
 }
 
-/** `A=1 B=2` as a record; words without `=` are left out. */
+/** Parses `A=1 B=2` into a record, ignoring tokens without `=`. */
 export function variablesOf(text: string | undefined): Attributes {
-  const words = (text ?? '').split(/\s+/).filter((word) => word.indexOf('=') > 0);
+  const assignments = (text ?? '').split(/\s+/).filter((assignment) => assignment.indexOf('=') > 0);
   return Object.fromEntries(
-    words.map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)]),
+    assignments.map((assignment) => [
+      assignment.slice(0, assignment.indexOf('=')),
+      assignment.slice(assignment.indexOf('=') + 1),
+    ]),
   );
 }
 
-/** The last line that says something, for a reason of one line; at most 300 characters. Empty when there is none. */
+/** Returns the last nonblank line, truncated to 300 characters, or an empty string. */
 export function lastLine(text: string): string {
   const lines = text.split('\n').map((line) => line.trim());
   return shortened(lines.findLast((line) => line !== '') ?? '', 300);
 }
 
-/** `1.5 s` or `200 ms`, for reasons. */
+/** Formats a duration as `1.5 s` or `200 ms`. */
 export function durationText(duration: Millis): string {
   return duration < 1000 ? `${Math.round(duration)} ms` : `${Math.round(duration / 100) / 10} s`;
 }

@@ -2,7 +2,7 @@
 import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 
-/** A path that finds system programs, plain messages, and who asks. */
+/** The system PATH, the C locale, and variables that identify the resource. */
 export function agentEnvironment(operation: Operation): Readonly<Record<string, string>> {
   return {
     PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',

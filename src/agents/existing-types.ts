@@ -1,4 +1,4 @@
-/** The types that existing files use, each with the agent that does its job today. */
+/** Maps the rgmanager resource types to the agents that implement them. */
 import type { Agent, Operation } from './agent.ts';
 import { isLedByOthers, underLocks } from './lock-manager.ts';
 import { withLink } from './mapped/address-agent.ts';
@@ -39,7 +39,7 @@ const PLAIN: readonly MappedType[] = [
   ...[ORAINSTANCE, ORALISTENER, SAP_INSTANCE, SAP_DATABASE],
 ];
 
-/** All tables, for a comparison with the agents' own meta-data. */
+/** All tables, so that tests can compare them with the agents' metadata. */
 export const TABLES: readonly MappedType[] = [
   ...PLAIN,
   LVM,
@@ -47,7 +47,7 @@ export const TABLES: readonly MappedType[] = [
   ...[FS, BIND_MOUNT, BTRFS, IP, CLUSTERFS, GFS2, NETFS, NFSCLIENT, ORACLEDB_LISTENER, ORACLEDB_INSTANCE],
 ];
 
-/** Agents for all types of existing files; `ocf` runs the mapped ones. */
+/** Creates agents for all rgmanager types. `ocf` executes the mapped ones. */
 export function createExistingTypes(ocf: Agent): readonly Agent[] {
   const mapped = (table: MappedType): Agent => createMapped(table, ocf);
   const mounted = (table: MappedType, also: AlsoUnmounts): Agent => unmountingOwn(mapped(table), also);
@@ -92,7 +92,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
   ];
 }
 
-/** GFS2 can't stay on a node that has left the cluster: nobody leads its locks there. */
+/** GFS2 cannot stay mounted on a node that has left the cluster, because no daemon controls its locks there. */
 async function staysClustered(operation: Operation): Promise<boolean> {
   const { attributes } = operation.resource;
   return staysMounted(attributes) && (!isGfs2(attributes) || (await isLedByOthers(operation)) === true);

@@ -2,7 +2,7 @@
 
 /**
  * Unique for every pair of service and resource, e.g. `service.web.httpd`; safe as a file name and in a shell.
- * No colon in it: OCF agents cut their instance name at a colon, where Pacemaker puts a clone's number.
+ * It contains no colon, because OCF agents truncate the instance name there (Pacemaker appends a clone number).
  */
 export function instanceName(service: string, resource: string): string {
   const colon = service.indexOf(':');

@@ -1,4 +1,4 @@
-/** The network interfaces of this host and the addresses on them, as `ip -json address` lists them: ip-address(8). */
+/** This host's network interfaces and their addresses, from `ip -json address`. See ip-address(8). */
 import { canonicalIp } from '#src/config/address.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Operation } from './agent.ts';
@@ -14,13 +14,13 @@ export interface InterfaceAddress {
   readonly ip: string;
   /** Prefix length of its network. */
   readonly length: number;
-  /** For IPv4: another address of the same network was there first, and takes this one along when it goes. */
+  /** IPv4 only: the address is removed together with the primary address of the same network. */
   readonly secondary: boolean;
-  /** For IPv6: the kernel does not use the address, because another host in the network has it. */
+  /** IPv6 only: the kernel does not use the address, because duplicate address detection failed. */
   readonly refused: boolean;
 }
 
-/** Interfaces of this host, or in a network namespace; undefined when `ip` lists none, as each has at least one. */
+/** Lists the interfaces of this host or a network namespace. There is always one, so undefined means a failure. */
 export async function readInterfaces(
   operation: Operation,
   namespace?: string,

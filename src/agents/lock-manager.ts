@@ -1,23 +1,23 @@
-/** Agents of what has locks in the kernel's lock manager, which either Picket's daemon leads on this host, or dlm_controld. */
+/** Support for resources that use the kernel's lock manager (DLM), which either picketd or dlm_controld controls. */
 import { LED_BY_OTHERS, type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
 
-/** Addresses of all nodes that the kernel knows, its own first of all. */
+/** The node addresses configured in the kernel, starting with the local one. */
 const ADDRESSES = '/sys/kernel/config/dlm/cluster/comms';
-/** The daemon begins with it as soon as cluster.xml has such a resource. */
-const PATIENCE_MS: Millis = 20_000;
-const LOOK_AGAIN_MS: Millis = 200;
+/** The daemon configures DLM as soon as cluster.xml contains such a resource. */
+const READY_TIMEOUT_MS: Millis = 20_000;
+const POLL_MS: Millis = 200;
 const UNDETERMINED =
   'cannot determine whether dlm_controld is in use: pgrep or systemctl did not finish. Check that systemd responds on this node';
 
-/** Whether dlm_controld leads the lock manager on this host instead of Picket; undefined if the check itself failed. */
+/** Whether dlm_controld controls DLM on this host instead of Picket; undefined if the check failed. */
 export async function isLedByOthers(operation: Operation): Promise<boolean | undefined> {
   const outcome = await runProgram(operation, 'sh', ['-c', LED_BY_OTHERS]);
   return outcome.kind === 'exited' ? outcome.code === 0 : undefined;
 }
 
-/** The agent `led` where Picket leads the lock manager, once that has an address: before, the kernel refuses. Else `plain`, as ever. */
+/** Uses `led` if Picket controls DLM, and `plain` otherwise. The kernel refuses a start until DLM has an address. */
 export function underLocks(plain: Agent, led: Agent): Agent {
   const isPlain = async (operation: Operation): Promise<boolean | undefined> =>
     plain.hasLockspace?.(operation.resource.attributes) !== true || (await isLedByOthers(operation));
@@ -29,7 +29,8 @@ export function underLocks(plain: Agent, led: Agent): Agent {
       if (isUnled === undefined) return { ok: false, reason: UNDETERMINED, timedOut: false };
       if (isUnled) return plain.start(operation);
       if (await isReady(operation)) return led.start(operation);
-      const reason = "the kernel's lock manager knows no address of this node yet: picket status says why";
+      const reason =
+        "the kernel's lock manager has no address for this node yet; see picket status for the cause";
       return { ok: false, reason, timedOut: false };
     },
     stop: async (operation) => ((await isPlain(operation)) ? plain : led).stop(operation),
@@ -37,7 +38,7 @@ export function underLocks(plain: Agent, led: Agent): Agent {
 }
 
 async function isReady({ ports, timeout, cancel }: Operation): Promise<boolean> {
-  const end = ports.clock.now() + Math.min(PATIENCE_MS, timeout / 2);
+  const end = ports.clock.now() + Math.min(READY_TIMEOUT_MS, timeout / 2);
   for (;;) {
     const known = await ports.files.list(ADDRESSES).catch(() => []);
     // The flag `local` is written last. Before that, a mount makes Linux 7.0 dereference a null pointer.
@@ -46,6 +47,6 @@ async function isReady({ ports, timeout, cancel }: Operation): Promise<boolean> 
       if (new TextDecoder().decode(local).trim() === '1') return true;
     }
     if (ports.clock.now() >= end || cancel.aborted) return false;
-    await pause(ports.clock, LOOK_AGAIN_MS, cancel);
+    await pause(ports.clock, POLL_MS, cancel);
   }
 }

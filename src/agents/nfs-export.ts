@@ -1,6 +1,6 @@
 /**
- * The nfsexport type: a place for `nfsclient` resources. It makes sure that the kernel's NFS server runs, and leaves it
- * running: other services export as well. createSharing notes which service has one.
+ * The nfsexport type: a container for `nfsclient` resources. It starts the kernel's NFS server but never stops it,
+ * because other services may have exports. createSharing records which services use the resource.
  */
 import { HostError } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
@@ -9,7 +9,7 @@ import { EXPORT_FSID, EXPORT_PATH } from './mapped/nfs.ts';
 import { stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 
-/** Number of threads of the server; 0 or absent: it does not run. proc(5) of the nfsd file system, nfsd(7). */
+/** The server's thread count, which is 0 or absent if it is not running. See nfsd(7). */
 const THREADS = '/proc/fs/nfsd/threads';
 const UNIT = 'nfs-server.service';
 
@@ -25,12 +25,12 @@ export function createNfsExport(): Agent {
     aliases: [],
     primary: 'name',
     summary:
-      'What a file system exports: give it `nfsclient` resources. Starts the NFS server if it does not run.',
+      'An NFS export. Nest `nfsclient` resources in it to grant access. Starts the NFS server if necessary.',
     attributes: [
-      attribute('name', 'Its name.', { required: true }),
+      attribute('name', 'Name of the resource.', { required: true }),
       EXPORT_PATH,
       EXPORT_FSID,
-      needless('device', 'only the path counts'),
+      needless('device', 'only the path is used'),
       NFS_LOCK,
     ],
     openAttributes: false,
@@ -54,7 +54,7 @@ async function startServer(operation: Operation): Promise<OperationResult> {
   return {
     ok: false,
     timedOut: outcome.kind === 'timed-out',
-    reason: `the NFS server does not run and can't be started: ${systemctlReason(outcome, operation.timeout)}`,
+    reason: `cannot start the NFS server: ${systemctlReason(outcome, operation.timeout)}`,
   };
 }
 
@@ -65,7 +65,7 @@ async function monitor(operation: Operation): Promise<MonitorResult> {
     if (error instanceof HostError) return { status: 'unknown', reason: error.message };
     throw error;
   }
-  return { status: 'failed', reason: 'the NFS server does not run' };
+  return { status: 'failed', reason: 'the NFS server is not running' };
 }
 
 async function serves({ ports }: Operation): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** The `ocf` type: any OCF resource agent (resource-agents, drbd-utils, one's own), called as Pacemaker calls it. */
+/** The `ocf` type: runs any OCF resource agent, using the same calling convention as Pacemaker. */
 
 import { SaxesParser } from 'saxes';
 import { parseDuration } from '#src/config/duration.ts';
@@ -29,12 +29,12 @@ const TIMING: AgentTiming = {
 const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute(
     'agent',
-    'Name of the agent, e.g. IPaddr2; or with its provider, e.g. ocf:heartbeat:IPaddr2.',
+    'Name of the agent, optionally with its provider, such as IPaddr2 or ocf:heartbeat:IPaddr2.',
     undefined,
   ),
-  attribute('type', 'The same as agent.', undefined),
-  attribute('provider', 'Folder of the agent below /usr/lib/ocf/resource.d.', 'heartbeat'),
-  attribute('class', 'ocf; nothing else is known.', 'ocf'),
+  attribute('type', 'Alias for agent.', undefined),
+  attribute('provider', 'Subdirectory of /usr/lib/ocf/resource.d that contains the agent.', 'heartbeat'),
+  attribute('class', 'Agent class. Only ocf is supported.', 'ocf'),
 ];
 
 const NOT_INSTALLED = 5;
@@ -48,10 +48,10 @@ const UNABLE: readonly Unable[] = [2, 4, 5, 6];
 
 const MEANINGS: Readonly<Record<number, string>> = {
   1: 'failed',
-  2: 'an attribute is wrong',
-  3: 'the agent does not know this action',
-  4: 'not enough permissions',
-  5: 'a program it needs is not installed',
+  2: 'invalid parameter',
+  3: 'action not implemented',
+  4: 'insufficient privileges',
+  5: 'a required program is not installed',
   6: 'not configured',
   7: 'not running',
   8: 'running promoted',
@@ -65,13 +65,13 @@ type ActionAttributes = Readonly<Record<string, string>>;
 const DEFAULT_INTERVAL_MS = 10_000;
 const DEFAULT_TIMEOUT_MS = 20_000;
 
-/** `root` holds resource.d. The agents' meta-data is read once per daemon. */
+/** `root` contains resource.d. Each agent's metadata is cached for the lifetime of the daemon. */
 export function createOcfAgent(root: string = OCF_ROOT): Agent {
   const timings = new Map<string, Promise<AgentTiming | undefined>>();
   return {
     type: 'ocf',
     aliases: [],
-    summary: 'Any OCF resource agent. All attributes but its own are passed on as OCF_RESKEY_name.',
+    summary: 'Any OCF resource agent. Attributes not listed here are passed to the agent as OCF_RESKEY_name.',
     attributes: ATTRIBUTES,
     openAttributes: true,
     timing: TIMING,
@@ -89,7 +89,7 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
       const timing = timings.get(located.path) ?? readTiming(root, operation);
       timings.set(located.path, timing);
       const known = await timing;
-      // An agent that is being installed or hangs may tell the next time.
+      // A failure is not cached, because the agent may have hung or may still be being installed.
       if (known === undefined) timings.delete(located.path);
       return known ?? TIMING;
     },
@@ -113,23 +113,23 @@ interface Located {
   readonly path: string;
 }
 
-/** The agent's file, or in words why the attributes name none. Names can't lead out of the folder. */
+/** Returns the agent's file, or an error message. Names cannot escape the agent directory. */
 function locate(root: string, operation: Operation): Located | string {
   const { attributes } = operation.resource;
   const parts = (attributes['agent'] ?? attributes['type'] ?? '').split(':');
   const agent = parts.at(-1) ?? '';
   const provider = parts.at(-2) ?? attributes['provider'] ?? 'heartbeat';
-  if (agent === '') return 'the attribute agent is missing (e.g. agent="IPaddr2")';
+  if (agent === '') return 'attribute "agent" is missing (for example, agent="IPaddr2")';
   if (
     parts.length > 3 ||
     (parts.length === 3 && parts[0] !== 'ocf') ||
     (attributes['class'] ?? 'ocf') !== 'ocf'
   ) {
-    return `only OCF agents can be called (ocf:PROVIDER:AGENT), not ${parts.join(':')}`;
+    return `only OCF agents (ocf:PROVIDER:AGENT) are supported, not ${parts.join(':')}`;
   }
   for (const name of [provider, agent]) {
     if (!/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(name))
-      return `"${name}" is no name of an OCF agent or provider`;
+      return `"${name}" is not a valid OCF agent or provider name`;
   }
   return { provider, agent, path: `${root}/resource.d/${provider}/${agent}` };
 }
@@ -148,8 +148,8 @@ async function callAgent(
   const { commands, files } = operation.ports;
   const scratch = `${operation.runFolder}/ocf`;
   await files.makeFolder(scratch, 0o755).catch((error: unknown) => {
-    // Many agents don't need the folder; those that do say so themselves.
-    operation.log.warn({ reason: String(error) }, 'cannot make the folder for the state of OCF agents');
+    // Many agents do not need the directory, and the rest report the error themselves.
+    operation.log.warn({ reason: String(error) }, 'cannot create the state directory for OCF agents');
   });
   const outcome = await commands.run(
     {
@@ -159,7 +159,7 @@ async function callAgent(
       timeout,
       started: operation.started,
     },
-    // All wait for the one reading of the meta-data, so one of them giving up doesn't end it.
+    // Several operations share one metadata call, so canceling one of them must not abort it.
     action === 'meta-data' ? undefined : operation.cancel,
   );
   return { agent: `ocf:${located.provider}:${located.agent} ${action}`, outcome };
@@ -193,7 +193,7 @@ function ocfEnvironment(
     OCF_RESOURCE_INSTANCE: instanceName(operation.service, operation.resource.name),
     ...(call.depth > 0 ? { OCF_CHECK_LEVEL: String(call.depth) } : {}),
     OCF_RESKEY_CRM_meta_timeout: String(Math.round(call.timeout)),
-    // Agents take a monitor with the interval 0 for a probe, and then a missing file for "stopped".
+    // Agents treat a monitor with interval 0 as a probe, and then report a missing file as "stopped".
     OCF_RESKEY_CRM_meta_interval: inDoubt ? '0' : '10000',
     OCF_RESKEY_crm_feature_set: '3.0.0',
     HA_RSCTMP: call.scratch,
@@ -207,27 +207,27 @@ async function readTiming(root: string, operation: Operation): Promise<AgentTimi
     : undefined;
 }
 
-/** Says that the agent itself is not on this host; undefined when it is, or nobody can tell. */
+/** Returns an error message if the agent is known to be missing on this host. */
 async function findMissing(root: string, operation: Operation): Promise<string | undefined> {
   const located = locate(root, operation);
   if (typeof located === 'string') return undefined;
   const { provider, agent, path } = located;
   if ((await operation.ports.files.stat(path).catch(() => 'unclear')) !== undefined) return undefined;
-  return `this host has no OCF agent ${provider}:${agent}: ${originOf(provider, path)}`;
+  return `OCF agent ${provider}:${agent} is not installed on this host: ${originOf(provider, path)}`;
 }
 
-/** How a missing agent gets onto a host. */
+/** Explains how to install a missing agent. */
 export function originOf(provider: string, path: string): string {
   return provider === 'heartbeat'
     ? 'apt-get install resource-agents'
-    : `it belongs to ${path.slice(0, path.lastIndexOf('/'))}`;
+    : `install it in ${path.slice(0, path.lastIndexOf('/'))}`;
 }
 
 function attribute(name: string, doc: string, fallback: string | undefined): AttributeSpec {
   return { name, type: 'string', required: false, default: fallback, unique: false, secret: false, doc };
 }
 
-// Turns what an OCF agent answered into results. Exit codes: OCF RA API 1.1, section "Exit status codes".
+// The exit codes below are defined in OCF RA API 1.1, section "Exit status codes".
 
 /** For start and stop: only exit code 0 is a success. */
 function operationResult(agent: string, outcome: CommandOutcome, timeout: Millis): OperationResult {
@@ -245,13 +245,13 @@ function monitorResult(agent: string, outcome: CommandOutcome, timeout: Millis):
     case RUNNING_PROMOTED:
       return { status: 'running', reason: '' };
     case NOT_RUNNING:
-      return { status: 'not-running', reason: said(outcome.stderr) };
+      return { status: 'not-running', reason: exitReason(outcome.stderr) };
     case 1:
     case FAILED_PROMOTED:
       return { status: 'failed', reason };
     case DEGRADED:
     case DEGRADED_PROMOTED:
-      return { status: 'degraded', reason: said(outcome.stderr) || 'degraded' };
+      return { status: 'degraded', reason: exitReason(outcome.stderr) || 'degraded' };
     case NOT_INSTALLED:
       return { status: 'unknown', reason, notInstalled: true };
     default:
@@ -262,14 +262,14 @@ function monitorResult(agent: string, outcome: CommandOutcome, timeout: Millis):
 function explain(agent: string, outcome: CommandOutcome, timeout: Millis): string {
   return explainOutcome(agent, outcome, timeout, ({ code, stderr }) => {
     const meaning = MEANINGS[code];
-    const words = said(stderr);
-    const both = words && meaning ? `: ${meaning}` : '';
-    return `${agent}: ${words || meaning || 'no reason given'} (exit code ${code}${both})`;
+    const message = exitReason(stderr);
+    const both = message && meaning ? `: ${meaning}` : '';
+    return `${agent}: ${message || meaning || 'no reason given'} (exit code ${code}${both})`;
   });
 }
 
 /** The agent's last `ocf-exit-reason:`, else the last line of its standard error. */
-function said(stderr: string): string {
+function exitReason(stderr: string): string {
   const reason = stderr
     .split('\n')
     .findLast((line) => line.startsWith(REASON) && line.length > REASON.length);
@@ -277,9 +277,9 @@ function said(stderr: string): string {
 }
 
 /**
- * Timing that an OCF resource agent gives in its `meta-data`, read leniently. Format: OCF RA API 1.1. Undefined when the
- * text is no meta-data. The depths above 0 have the interval 0 (never by themselves): they may be costly or write to the
- * disk, so they run only when the configuration asks for them.
+ * Leniently parses the timing from an agent's `meta-data` output (OCF RA API 1.1). Returns undefined for invalid
+ * metadata. Depths above 0 get the interval 0, which disables them unless configured, because they may be expensive or
+ * write to the disk.
  */
 export function timingFromMetadata(xml: string, fallback: AgentTiming): AgentTiming | undefined {
   const actions = actionsOf(xml);
@@ -303,12 +303,12 @@ export function timingFromMetadata(xml: string, fallback: AgentTiming): AgentTim
   };
 }
 
-/** Monitors of a promoted clone have another interval; Picket runs no promoted resources by way of this type. */
+/** Monitors for the promoted role have their own interval, and this type never promotes resources. */
 function forPromoted(action: ActionAttributes): boolean {
   return action['role'] === 'Master' || action['role'] === 'Promoted';
 }
 
-/** 0 when absent or no time. */
+/** Returns 0 for a missing or invalid duration. */
 function time(text: string | undefined): Millis {
   return text === undefined ? 0 : (parseDuration(text.trim(), 'rgmanager') ?? 0);
 }

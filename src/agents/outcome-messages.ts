@@ -1,11 +1,11 @@
-/** Outcome of a program that an agent ran, in one line for people, and as the result of an operation. */
+/** Converts the outcome of a program into a one-line message or an operation result. */
 import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts';
 import type { OperationResult } from './agent.ts';
 import { durationText, lastLine } from './attributes.ts';
 
 export type Exited = Extract<CommandOutcome, { readonly kind: 'exited' }>;
 
-/** `what` was run, with this deadline in ms. `exited`: what an exit code means, where an agent knows better. */
+/** `what` names the program. `exited` lets an agent supply its own explanation of an exit code. */
 export function explainOutcome(
   what: string,
   outcome: CommandOutcome,
@@ -18,9 +18,9 @@ export function explainOutcome(
     case 'signalled':
       return `${what} was killed by ${outcome.signal}`;
     case 'timed-out':
-      return `${what} gave no answer within ${durationText(timeout)}`;
+      return `${what} timed out after ${durationText(timeout)}`;
     case 'cancelled':
-      return 'cancelled';
+      return 'canceled';
     case 'not-started':
       return outcome.reason;
   }
@@ -37,7 +37,7 @@ export function resultOf(outcome: CommandOutcome, why: () => string): OperationR
   return { ok: false, reason: why(), timedOut: outcome.kind === 'timed-out' };
 }
 
-/** A file that can't be read or written fails the operation, with the host's words. */
+/** Converts a HostError, such as an unreadable file, into a failed result. */
 export async function failedByHost(work: () => Promise<OperationResult>): Promise<OperationResult> {
   try {
     return await work();

@@ -1,11 +1,11 @@
-/** The `check` of a `process` resource: whether the program that runs also works. */
+/** Runs the `check` command of a `process` resource, which verifies that the running program is healthy. */
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Operation, OperationResult } from './agent.ts';
 import { durationText, variablesOf } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { explainOutcome, lastOutput } from './outcome-messages.ts';
 
-/** A check that takes longer counts as failed. */
+/** A check that takes longer is treated as failed. */
 export const CHECK_TIMEOUT_MS = 10_000;
 const CHECK_PAUSE_MS = 100;
 
@@ -14,10 +14,10 @@ export function processEnvironment(operation: Operation): Readonly<Record<string
   return { ...agentEnvironment(operation), ...variablesOf(operation.resource.attributes['env']) };
 }
 
-/** With `check`: repeats it until it succeeds, the program ends, or the time is up. */
+/** Repeats `check`, if configured, until it succeeds, the program exits, or the timeout expires. */
 export async function untilHealthy(
   operation: Operation,
-  lives: () => boolean,
+  isAlive: () => boolean,
   end: Millis,
 ): Promise<OperationResult> {
   const { clock } = operation.ports;
@@ -34,17 +34,17 @@ export async function untilHealthy(
     const left = end - clock.now();
     const why = await runCheck(operation, check, Math.min(CHECK_TIMEOUT_MS, Math.max(left, 1)));
     if (why === undefined) return { ok: true };
-    if (operation.cancel.aborted) return { ok: false, timedOut: false, reason: 'cancelled' };
-    if (!lives())
-      return { ok: false, timedOut: false, reason: `the program ended while it was being started; ${why}` };
+    if (operation.cancel.aborted) return { ok: false, timedOut: false, reason: 'canceled' };
+    if (!isAlive())
+      return { ok: false, timedOut: false, reason: `the program exited during startup; ${why}` };
     if (end - clock.now() <= wait) return late(why);
     await pause(clock, wait, operation.cancel);
-    // On a busy host the pause may take longer than it should: a check without any time would say nothing.
+    // On a busy host, the pause may overrun and leave too little time for a meaningful check.
     if (!operation.cancel.aborted && end - clock.now() < CHECK_PAUSE_MS) return late(why);
   }
 }
 
-/** Runs the check once: undefined when it succeeded, else why not. */
+/** Runs the check once. Returns the reason for a failure, or undefined. */
 export async function runCheck(
   operation: Operation,
   check: string,
@@ -64,7 +64,7 @@ export async function runCheck(
   if (outcome.kind === 'exited' && outcome.code === 0) return undefined;
   if (outcome.kind === 'not-started') return `check: ${outcome.reason}`;
   return explainOutcome('check', outcome, timeout, (ended) => {
-    const words = lastOutput(ended);
-    return `check ended with exit code ${ended.code}${words && `: ${words}`}`;
+    const output = lastOutput(ended);
+    return `check exited with code ${ended.code}${output && `: ${output}`}`;
   });
 }

@@ -1,17 +1,15 @@
 /**
- * Record of the process group that belongs to a `process` resource, kept in the run folder so that a later daemon finds
- * it again.
+ * Records the process group of a `process` resource in the run directory, so that a later daemon can find it.
  *
- * The program's own shell writes the record before it runs the command: there is no instant at which the program runs
- * and no record of it exists, wherever the daemon is killed. A record that cannot be read was cut off in the writing,
- * so its command never ran.
+ * The program's own shell writes the record before it runs the command. The program therefore never runs without a
+ * record, regardless of when the daemon is killed. An unparsable record was only partly written, so its command never ran.
  */
 
 import type { ProcessId } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { instanceName } from './instance.ts';
 
-/** The record is /proc/PID/stat; the program gets no mark of the operation (src/resources/node/process-marks.ts). */
+/** The record is a copy of /proc/PID/stat. The operation marker is unset (see src/resources/node/process-marks.ts). */
 const WRITE_RECORD_THEN_RUN = `
   read -r stat < "/proc/$$/stat" && printf '%s\\n' "$stat" > "$1" || exit 126
   unset PICKET_OPERATION
@@ -30,13 +28,13 @@ export function recordedCommand(record: string, command: string): { file: string
   return { file: '/bin/sh', args: ['-c', WRITE_RECORD_THEN_RUN, 'picket-process', record, command] };
 }
 
-/** Process of the resource; undefined when it was not started, or was stopped. Rejects with HostError if unreadable. */
+/** Returns the resource's process, or undefined if it is stopped. Rejects with HostError if the record is unreadable. */
 export async function readRecord(operation: Operation): Promise<ProcessId | undefined> {
   const data = await operation.ports.files.read(recordPath(operation));
   return data === undefined ? undefined : parseRecord(new TextDecoder().decode(data));
 }
 
-/** Format: proc(5), /proc/PID/stat; the name in field 2 may hold blanks and parentheses. */
+/** Parses /proc/PID/stat; see proc(5). The name in field 2 may contain spaces and parentheses. */
 export function parseRecord(text: string): ProcessId | undefined {
   const pid = Number.parseInt(text, 10);
   const startTicks = Number(text.slice(text.lastIndexOf(')') + 2).split(' ')[19]);

@@ -1,6 +1,6 @@
 /**
- * The `process` type: starts a program and supervises it, for services that bring no agent of their own. The program
- * runs in its own process group and outlives the daemon; stopped means that nobody of the group is left.
+ * The `process` type: starts and supervises a program that has no agent of its own. The program runs in its own process
+ * group and outlives the daemon. It is stopped only when the whole group has exited.
  */
 
 import { type Clock, errorMessage, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
@@ -18,9 +18,9 @@ import { CHECK_TIMEOUT_MS, processEnvironment, runCheck, untilHealthy } from './
 import { lastOutput, logPath, type ProcessLog, prepareLog } from './process-log.ts';
 import { processFolder, readRecord, recordedCommand, recordPath } from './process-record.ts';
 
-/** A program that ends within this time of its start did not start. */
+/** The start fails if the program exits within this time. */
 const SETTLE_MS = 20;
-/** From KILL until the group must be gone. */
+/** Time allowed for the group to exit after SIGKILL. */
 const KILL_WAIT_MS = 5_000;
 const START_TIMEOUT_MS = 20_000;
 const STOP_TIMEOUT_MS = 20_000;
@@ -33,20 +33,20 @@ const TIMING: AgentTiming = {
 };
 
 interface Child {
-  /** How the program ended, in words; undefined while it runs. */
+  /** Describes how the program exited; undefined while it is running. */
   ended: string | undefined;
   exitCode?: number | undefined;
   readonly log: ProcessLog;
   readonly listeners: Set<() => void>;
 }
 
-/** An agent remembers how the programs it started ended, by their record's path; otherwise it has no state. */
+/** The agent's only state is how its children exited, keyed by record path. */
 export function createProcessAgent(): Agent {
   const children = new Map<string, Child>();
   return {
     type: 'process',
     aliases: [],
-    summary: 'Runs a program and supervises it. Needs nothing installed.',
+    summary: 'Runs and supervises a program. No additional software is required.',
     attributes: PROCESS_ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
@@ -62,14 +62,14 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
   const { clock, commands, files } = operation.ports;
   const end = clock.now() + operation.timeout;
   const command = operation.resource.attributes['command'];
-  if (command === undefined) return failed('the attribute command is missing');
+  if (command === undefined) return failed('attribute "command" is missing');
   const old = await readRecord(operation);
   if (old !== undefined && commands.alive(old))
     return untilHealthy(operation, () => commands.alive(old), end);
-  if (old !== undefined && !(await endGroup(operation, old, KILL_WAIT_MS))) {
-    return failed(`processes of the last run (group ${old.pid}) can't be killed`);
+  if (old !== undefined && !(await terminateGroup(operation, old, KILL_WAIT_MS))) {
+    return failed(`cannot kill the processes from the previous run (group ${old.pid})`);
   }
-  if (operation.cancel.aborted) return failed('cancelled');
+  if (operation.cancel.aborted) return failed('canceled');
   await files.makeFolder(processFolder(operation), 0o755);
   const log = await prepareLog(operation);
   const child: Child = { ended: undefined, log, listeners: new Set() };
@@ -91,15 +91,15 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
   );
   children.set(recordPath(operation), child);
   await pause(clock, Math.min(SETTLE_MS, operation.timeout), early.signal);
-  // A host under load may take longer to begin the program, and without its record a look would call it stopped.
+  // A loaded host may be slow to launch the program, and a monitor would report it as stopped without its record.
   while (child.ended === undefined && clock.now() < end && (await readRecord(operation)) === undefined)
     await pause(clock, RECORD_AGAIN_MS, early.signal);
   if (child.ended === undefined && (await readRecord(operation)) === undefined) {
-    // It may still wait for its folder, and would begin whenever that answers: perhaps beside the same program elsewhere.
+    // The process may be blocked on its working directory, and could start later while it also runs on another node.
     commands.signalGroup(process, 'SIGKILL');
     const { cwd } = operation.resource.attributes;
     return failed(
-      `the program did not begin${cwd === undefined ? '' : `: does the storage of ${cwd} answer?`}`,
+      `the program did not start${cwd === undefined ? '' : `; check that the storage for ${cwd} is responding`}`,
     );
   }
   if (child.ended === undefined && commands.alive(process)) {
@@ -110,41 +110,49 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
     );
     if (result.ok || child.ended === undefined) return result;
   }
-  return failed(await whyEnded(operation, child, await lastOutput(operation, log)));
+  return failed(await explainEarlyExit(operation, child, await lastOutput(operation, log)));
 }
 
-async function whyEnded(operation: Operation, child: Child, words: string): Promise<string> {
-  // The news of the end may lag behind the end itself.
+async function explainEarlyExit(operation: Operation, child: Child, output: string): Promise<string> {
+  // The exit notification may lag behind the exit itself.
   await becomes(operation.ports.clock, 500, () => child.ended !== undefined);
   const hint = child.exitCode === 0 ? ' (it must stay in the foreground)' : '';
-  return `the program ended at once, ${child.ended ?? 'unknown how'}${hint}: ${words || `see ${logPath(operation)}`}`;
+  return `the program exited immediately, ${child.ended ?? 'cause unknown'}${hint}: ${output || `see ${logPath(operation)}`}`;
 }
 
 async function stop(operation: Operation, children: Map<string, Child>): Promise<OperationResult> {
   const process = await readRecord(operation);
   if (process !== undefined) {
-    const patience = durationOf(operation.resource.attributes, 'stop_timeout', STOP_TIMEOUT_MS);
-    const gone = await endGroup(operation, process, Math.min(patience, operation.timeout - KILL_WAIT_MS));
+    const gracePeriod = durationOf(operation.resource.attributes, 'stop_timeout', STOP_TIMEOUT_MS);
+    const gone = await terminateGroup(
+      operation,
+      process,
+      Math.min(gracePeriod, operation.timeout - KILL_WAIT_MS),
+    );
     if (!gone) {
-      const reason = `processes of group ${process.pid} are still there ${durationText(KILL_WAIT_MS)} after SIGKILL`;
+      const reason = `processes of group ${process.pid} still exist ${durationText(KILL_WAIT_MS)} after SIGKILL`;
       return { ok: false, timedOut: true, reason };
     }
   }
   children.delete(recordPath(operation));
   await operation.ports.files.remove(recordPath(operation)).catch((error: unknown) => {
-    // The record names a process that is gone, and no later one can be taken for it.
+    // A leftover record is harmless, because it cannot match a later process.
     operation.log.debug({ reason: errorMessage(error) }, 'cannot remove the record of a stopped program');
   });
   return { ok: true };
 }
 
-/** TERM, after `patience` ms KILL; true when the whole group is gone. Not cut short by a cancellation. */
-async function endGroup(operation: Operation, process: ProcessId, patience: Millis): Promise<boolean> {
+/** Sends SIGTERM, then SIGKILL after the grace period. Returns whether the group exited. Cannot be canceled. */
+async function terminateGroup(
+  operation: Operation,
+  process: ProcessId,
+  gracePeriod: Millis,
+): Promise<boolean> {
   const { clock, commands } = operation.ports;
   const gone = (): boolean => !commands.groupAlive(process);
   if (gone()) return true;
   commands.signalGroup(process, 'SIGTERM');
-  if (await becomes(clock, Math.max(patience, 0), gone)) return true;
+  if (await becomes(clock, Math.max(gracePeriod, 0), gone)) return true;
   commands.signalGroup(process, 'SIGKILL');
   return becomes(clock, KILL_WAIT_MS, gone);
 }
@@ -161,13 +169,13 @@ async function monitor(operation: Operation, children: Map<string, Child>): Prom
   const child = children.get(recordPath(operation));
   const how = child?.ended ? `, ${child.ended}` : '';
   // Without the process ID, the reasons of repeated failures are equal, and status shows them once.
-  const ended = `the program ended${how}`;
+  const ended = `the program exited${how}`;
   if (!commands.groupAlive(process)) {
-    const words = child === undefined ? '' : await lastOutput(operation, child.log);
-    return { status: 'not-running', reason: words === '' ? ended : `${ended}: ${words}` };
+    const output = child === undefined ? '' : await lastOutput(operation, child.log);
+    return { status: 'not-running', reason: output === '' ? ended : `${ended}: ${output}` };
   }
   if (!commands.alive(process)) {
-    return { status: 'failed', reason: `${ended}, but others of its process group are left` };
+    return { status: 'failed', reason: `${ended}, but other processes in its group are still running` };
   }
   const { check } = operation.resource.attributes;
   const why = check === undefined ? undefined : await runCheck(operation, check, operation.timeout);
@@ -190,7 +198,7 @@ function timingOf(operation: Operation): AgentTiming {
   };
 }
 
-/** Asks `holds` at growing intervals (10 .. 200 ms) until it is true; false when `within` ms passed first. */
+/** Polls `holds` at increasing intervals (10 to 200 ms). Returns false if it is not true after `within` ms. */
 async function becomes(clock: Clock, within: Millis, holds: () => boolean): Promise<boolean> {
   const end = clock.now() + within;
   for (let wait = 10; ; wait = Math.min(wait * 1.5, 200)) {
@@ -202,17 +210,25 @@ async function becomes(clock: Clock, within: Millis, holds: () => boolean): Prom
 }
 
 const PROCESS_ATTRIBUTES: readonly AttributeSpec[] = [
-  spec('command', 'string', 'A line for /bin/sh. What it runs must stay in the foreground.', {
+  spec('command', 'string', 'Command line for /bin/sh. The program must stay in the foreground.', {
     required: true,
   }),
-  spec('cwd', 'path', 'The folder in which command and check run.'),
-  spec('env', 'string', 'Variables for command and check: NAME=VALUE, separated by blanks.'),
-  spec('check', 'string', 'A line for /bin/sh; exit code 0 means healthy. A start waits for it.'),
-  spec('log', 'path', 'Output is appended to this file; without it RUNFOLDER/process/SERVICE.NAME.log.'),
-  spec('start_timeout', 'duration', 'With check: how long it may take to become healthy.', {
+  spec('cwd', 'path', 'Working directory for command and check.'),
+  spec('env', 'string', 'Environment for command and check, as space-separated NAME=VALUE pairs.'),
+  spec(
+    'check',
+    'string',
+    'Health check, as a command line for /bin/sh. Exit code 0 means healthy. A start waits until it succeeds.',
+  ),
+  spec(
+    'log',
+    'path',
+    'File to append the output to. Defaults to process/SERVICE.NAME.log in the run directory.',
+  ),
+  spec('start_timeout', 'duration', 'How long a start waits for check to succeed.', {
     default: '20s',
   }),
-  spec('stop_timeout', 'duration', 'From SIGTERM to SIGKILL.', { default: '20s' }),
+  spec('stop_timeout', 'duration', 'Time between SIGTERM and SIGKILL during a stop.', { default: '20s' }),
 ];
 
 function spec(

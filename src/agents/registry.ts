@@ -1,4 +1,4 @@
-/** The types of resources that this version can run. */
+/** The resource types that this release supports. */
 import type { Agent, AgentRegistry } from './agent.ts';
 import { createDrbdAgent } from './drbd/drbd.ts';
 import { createExistingTypes } from './existing-types.ts';

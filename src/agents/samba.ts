@@ -1,4 +1,4 @@
-/** samba (RHEL 6) and smb (RHEL 5): the file server of the distribution, as a unit of systemd. */
+/** The samba (RHEL 6) and smb (RHEL 5) types, which run the distribution's Samba as a systemd unit. */
 import type { Agent, AttributeFinding, Operation } from './agent.ts';
 import type { Attributes } from './attributes.ts';
 import { attribute, ignored, needless, refused, SERVICE_NAME, wrong } from './mapped/attribute-kinds.ts';
@@ -7,11 +7,11 @@ import { createSystemdAgent } from './systemd.ts';
 
 const CONFIG = '/etc/samba/smb.conf';
 const OWN_PROGRAM =
-  '<process name="smb" command="exec smbd --foreground --no-process-group -s FILE"/> runs a second one';
+  'to run a second instance, use <process name="smb" command="exec smbd --foreground --no-process-group -s FILE"/>';
 
 const COMMON = [
-  attribute('name', 'Its name.', { required: true }),
-  attribute('unit', 'The unit: smbd on Debian, smb on Red Hat.', { default: 'smbd.service' }),
+  attribute('name', 'Name of the resource.', { required: true }),
+  attribute('unit', 'Name of the systemd unit: smbd on Debian, smb on Red Hat.', { default: 'smbd.service' }),
   SERVICE_NAME,
 ];
 
@@ -20,32 +20,32 @@ export function createSambaAgents(): { readonly samba: Agent; readonly smb: Agen
   const samba: Agent = {
     ...unit,
     type: 'samba',
-    summary: 'The Samba file server with the configuration of the distribution.',
+    summary: "The Samba file server, with the distribution's configuration.",
     attributes: [
       ...COMMON,
-      attribute('config_file', `${CONFIG}; nothing else.`, { default: CONFIG }),
+      attribute('config_file', `Must be ${CONFIG}.`, { default: CONFIG }),
       refused(
         'smbd_options',
         'the unit has its own options',
-        `write them into /etc/default/samba; ${OWN_PROGRAM}`,
+        `set them in /etc/default/samba; ${OWN_PROGRAM}`,
       ),
-      ignored('nmbd_options', 'NetBIOS names are not served; <systemd name="nmbd"/> would do it'),
-      needless('shutdown_wait', 'the unit says how long its stop may take'),
+      ignored('nmbd_options', 'nmbd is not started; add <systemd name="nmbd"/> to serve NetBIOS names'),
+      needless('shutdown_wait', "the unit's own stop timeout applies"),
     ],
     review: reviewConfig,
   };
   const smb: Agent = {
     ...unit,
     type: 'smb',
-    summary: 'The same as samba, for files of RHEL 5. Several services may share it.',
-    attributes: [...COMMON, ignored('workgroup', `write it into ${CONFIG}`)],
+    summary: 'The RHEL 5 equivalent of samba. Several services can share it.',
+    attributes: [...COMMON, ignored('workgroup', `set it in ${CONFIG}`)],
   };
   return { samba, smb };
 }
 
 function reviewConfig(attributes: Attributes): readonly AttributeFinding[] {
   if ((given(attributes, 'config_file') ?? CONFIG) === CONFIG) return [];
-  return [wrong('config_file', `the unit of the distribution reads ${CONFIG} only`, OWN_PROGRAM)];
+  return [wrong('config_file', `the distribution's unit reads only ${CONFIG}`, OWN_PROGRAM)];
 }
 
 function unitOf(resource: Operation['resource']): string {

@@ -1,4 +1,4 @@
-/** The `script` type: a program that takes start, stop and status, as LSB init scripts do. */
+/** The `script` type: an LSB-style init script that accepts start, stop and status. */
 import type { CommandOutcome } from '#src/host/ports.ts';
 import type {
   Agent,
@@ -25,13 +25,13 @@ const TIMING: AgentTiming = {
 const NOT_INSTALLED = 5;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', 'Its name.', { required: true }),
-  attribute('file', 'The program. It is called with start, stop or status.', {
+  attribute('name', 'Name of the resource.', { required: true }),
+  attribute('file', 'Path to the script, which is called with start, stop or status.', {
     type: 'path',
     required: true,
     unique: true,
   }),
-  needless('service_name', 'the program gets it as OCF_RESKEY_service_name'),
+  needless('service_name', 'the script always receives the service name in OCF_RESKEY_service_name'),
 ];
 
 export function createScriptAgent(): Agent {
@@ -39,7 +39,7 @@ export function createScriptAgent(): Agent {
     type: 'script',
     aliases: [],
     primary: 'name',
-    summary: 'A program that takes start, stop and status, as LSB init scripts do.',
+    summary: 'An LSB-style init script that accepts start, stop and status.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
@@ -59,7 +59,7 @@ async function start(operation: Operation): Promise<OperationResult> {
   const { files } = operation.ports;
   const begun = (await files.stat(markOf(operation))) !== undefined;
   await files.makeFolder(`${operation.runFolder}/script`, 0o755);
-  // The note tells a stop that something may run, also when the program file is gone.
+  // The marker shows a later stop that something may be running, even if the script has been deleted.
   await files.writeDurably(markOf(operation), new TextEncoder().encode(`${fileOf(operation)}\n`));
   const unit = unitOf(operation.resource);
   if (unit !== undefined) await permitStart(operation, unit);
@@ -70,7 +70,7 @@ async function start(operation: Operation): Promise<OperationResult> {
   return withRefusal(result, outcome);
 }
 
-/** A program that the kernel does not run has done nothing. Exit codes prove no such thing: any line may make them. */
+/** A script that could not be executed has done nothing. An exit code cannot prove that, as any line may produce it. */
 function withRefusal(result: OperationResult, outcome: CommandOutcome): OperationResult {
   return result.ok || outcome.kind !== 'not-started' ? result : { ...result, unable: NOT_INSTALLED };
 }
@@ -83,7 +83,7 @@ async function stop(operation: Operation): Promise<OperationResult> {
   if (file === undefined) {
     const begun = (await files.stat(markOf(operation))) !== undefined;
     if (!begun) return { ok: true };
-    return failed(`${fileOf(operation)} is gone, so what it started can't be stopped`);
+    return failed(`cannot stop the resource because ${fileOf(operation)} no longer exists`);
   }
   if (unit !== undefined) await stopAtOnce(operation, unit);
   const outcome = await call(operation, 'stop');
@@ -103,7 +103,7 @@ async function monitor(operation: Operation): Promise<MonitorResult> {
     case 3:
       return { status: 'not-running', reason: '' };
     default:
-      // 1 and 2: the program died, and left a pid or lock file. Others: many scripts say "not running" like that.
+      // Codes 1 and 2 mean that the program died and left a PID or lock file. Many scripts use others for "not running".
       return { status: 'failed', reason };
   }
 }
@@ -155,7 +155,7 @@ async function keepUnit(operation: Operation): Promise<void> {
   if (active.kind === 'exited' && active.code === 0) await stopAfterPicket(operation, unit);
 }
 
-/** Unit of an init script of the distribution: systemd runs the script, or its successor, as a unit. */
+/** systemd runs a distribution's init script, or its replacement, as a unit of the same name. */
 function unitOf(resource: Operation['resource']): string | undefined {
   const [, name] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@:.-]+)$/.exec(fileOf({ resource })) ?? [];
   return name && `${name.replace(/\.sh$/, '')}.service`;

@@ -1,4 +1,4 @@
-/** A resource that several agents run one after another, e.g. a listener and its database. */
+/** A resource that consists of several agents run in sequence, such as a listener and its database. */
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
 
 /** Starts `parts` in order and stops them in reverse. The new agent has the type and the attributes of the first. */
@@ -9,7 +9,7 @@ export function createSequence(parts: readonly [Agent, ...Agent[]]): Agent {
     start: (operation) => inOrder(parts, 'start', operation),
     stop: (operation) => stopAll(parts.toReversed(), operation),
     monitor: async (operation, depth) =>
-      together(await Promise.all(parts.map((part) => part.monitor(operation, depth)))),
+      combine(await Promise.all(parts.map((part) => part.monitor(operation, depth)))),
     timingOf: async (operation) =>
       sum(await Promise.all(parts.map(async (part) => (await part.timingOf?.(operation)) ?? part.timing))),
   };
@@ -25,7 +25,7 @@ async function inOrder(parts: readonly Agent[], op: 'start', operation: Operatio
   return { ok: true };
 }
 
-/** Every part gets its stop; the first failure is the result. */
+/** Stops every part, even after a failure, and returns the first failure. */
 async function stopAll(parts: readonly Agent[], operation: Operation): Promise<OperationResult> {
   const end = operation.ports.clock.now() + operation.timeout;
   const failures: Extract<OperationResult, { readonly ok: false }>[] = [];
@@ -42,18 +42,19 @@ function within(operation: Operation, end: number): Operation {
   return { ...operation, timeout: Math.max(end - operation.ports.clock.now(), 1) };
 }
 
-/** State of the whole: that of its parts if all agree, else `unknown` if one is, else `failed` if one does not run. */
-function together(results: readonly MonitorResult[]): MonitorResult {
+/** Combines the states of the parts. If they differ, `unknown` takes precedence, then `failed`, then `degraded`. */
+function combine(results: readonly MonitorResult[]): MonitorResult {
   const [first] = results;
   if (first !== undefined && results.every(({ status }) => status === first.status)) {
-    // Only when all of it is missing, nothing can have been started.
+    // A start can be ruled out only if no part is installed.
     const missing = results.every(({ notInstalled }) => notInstalled === true);
     return { status: first.status, reason: first.reason, ...(missing ? { notInstalled: true } : {}) };
   }
   const unknown = results.find(({ status }) => status === 'unknown');
   if (unknown !== undefined) return { status: 'unknown', reason: unknown.reason };
   const bad = results.find(({ status }) => status === 'failed' || status === 'not-running');
-  if (bad !== undefined) return { status: 'failed', reason: bad.reason || 'a part of it does not run' };
+  if (bad !== undefined)
+    return { status: 'failed', reason: bad.reason || 'part of the resource is not running' };
   return { status: 'degraded', reason: results.find(({ status }) => status === 'degraded')?.reason ?? '' };
 }
 

@@ -1,8 +1,8 @@
 /**
- * Additions to the OCF agents for addresses: a stop proves that the address is gone, and a monitor finds it on any
- * interface. IPaddr2 searches the interface by its route; where that is missing, as on an interface that is down, it
- * answers that nothing runs, and the address is back when the interface is. Then two hosts have it. An address of the
- * host itself is neither given to a service nor taken away with one.
+ * Extends the OCF address agents so that a stop verifies that the address is gone, and a monitor finds it on any
+ * interface. IPaddr2 locates the interface by its route. If the interface is down, there is no route and the agent
+ * reports "not running", but the address returns with the interface, and then two hosts have it. The host's own
+ * addresses are never assigned to a service or removed with one.
  */
 import { ADDRESS_AGENTS, canonicalIp } from '#src/config/address.ts';
 import { HostError } from '#src/host/ports.ts';
@@ -20,7 +20,7 @@ interface Place extends InterfaceAddress {
   readonly on: Interface;
 }
 
-/** `host`: the address was there before the start, which has left it alone. */
+/** `host`: the address existed before the start, which did not touch it. */
 type Owner = 'service' | 'host';
 
 export function provingAddresses(ocf: Agent): Agent {
@@ -33,10 +33,10 @@ export function provingAddresses(ocf: Agent): Agent {
         const places = await placesOf(operation, served);
         const [there] = places ?? [];
         const isOurs = (await notedOwner(operation, served.ip)) === 'service';
-        // Without a list of the addresses nobody knows: a stop decides then by what the kernel has.
+        // If the addresses cannot be listed, no owner is recorded, and a stop decides from the kernel state.
         if (!isOurs && places !== undefined)
           await noteOwner(operation, served.ip, there === undefined ? 'service' : 'host');
-        return isOurs || there === undefined ? ocf.start(operation) : failed(hostsOwn(there));
+        return isOurs || there === undefined ? ocf.start(operation) : failed(hostAddressMessage(there));
       });
     },
     stop: async (operation) => {
@@ -48,7 +48,7 @@ export function provingAddresses(ocf: Agent): Agent {
       const places = (await placesOf(operation, served)) ?? [];
       const own = await ownOfHost(operation, places);
       if (own !== undefined) {
-        operation.log.warn({ reason: hostsOwn(own) }, 'the stop leaves an address alone');
+        operation.log.warn({ reason: hostAddressMessage(own) }, "not removing the host's own address");
         return { ok: true };
       }
       await spareOthers(operation, served, places);
@@ -66,10 +66,10 @@ export function provingAddresses(ocf: Agent): Agent {
       if (runs && (await notedOwner(operation, served.ip)) === 'service') return result;
       const places = await placesOf(operation, served);
       const own = await ownOfHost(operation, places ?? []);
-      if (own !== undefined) return { status: 'not-running', reason: hostsOwn(own) };
-      if (!runs) return foundAllTheSame(result, served, places);
-      // Picket took the service over while it ran: its address is noted now, since the kernel's data may change when
-      // the host's own address goes and comes.
+      if (own !== undefined) return { status: 'not-running', reason: hostAddressMessage(own) };
+      if (!runs) return checkLeftover(result, served, places);
+      // Picket adopted the running service. The owner is recorded now, because the kernel state may change if the
+      // host's own address is removed and added again.
       if (operation.probe !== true) await noteOwner(operation, served.ip, 'service').catch(() => {});
       return result;
     },
@@ -77,7 +77,7 @@ export function provingAddresses(ocf: Agent): Agent {
       const served = servedBy(operation);
       const places = served === undefined ? [] : await placesOf(operation, served);
       const own = await ownOfHost(operation, places ?? []);
-      return own === undefined ? undefined : hostsOwn(own);
+      return own === undefined ? undefined : hostAddressMessage(own);
     },
   };
 }
@@ -89,8 +89,8 @@ async function ownOfHost(operation: Operation, places: readonly Place[]): Promis
   return places.find((place) => ownerOf(place, noted, operation) === 'host');
 }
 
-function hostsOwn({ ip, on }: Place): string {
-  return `${ip} is this host's own address on ${on.name}, no service has put it there: a service needs one that nothing else has`;
+function hostAddressMessage({ ip, on }: Place): string {
+  return `${ip} is this host's own address on ${on.name} and was not added by a service. A service needs an unused address`;
 }
 
 function servedBy({ resource: { attributes } }: Operation): Served | undefined {
@@ -99,12 +99,12 @@ function servedBy({ resource: { attributes } }: Operation): Served | undefined {
   const agent = (attributes['agent'] ?? attributes['type'] ?? '').split(':').at(-1) ?? '';
   const parameter = Object.hasOwn(ADDRESS_AGENTS, agent) ? ADDRESS_AGENTS[agent] : undefined;
   const ip = canonicalIp((parameter === undefined ? '' : (given(parameter) ?? '')).replace(/\/.*$/, ''));
-  // `eth0:label` is how a label was written once.
+  // `eth0:label` is the legacy syntax for a label.
   const nic = given('nic')?.replace(/:.*$/, '');
   return ip === undefined ? undefined : { ip, nic, namespace: given('network_namespace') };
 }
 
-/** Interfaces that have the address; undefined when nobody can tell. */
+/** Returns the interfaces that have the address, or undefined if they cannot be listed. */
 async function placesOf(operation: Operation, served: Served): Promise<readonly Place[] | undefined> {
   const interfaces = await readInterfaces(operation, served.namespace);
   return interfaces?.flatMap((on) =>
@@ -115,30 +115,33 @@ async function placesOf(operation: Operation, served: Served): Promise<readonly 
 }
 
 /**
- * Whether the address is there for other hosts. Behind a load balancer, a host also has the served address for itself,
- * on an interface that announces it to nobody.
+ * Whether the address is visible to other hosts. Behind a load balancer, a host may also have the service address on
+ * an interface that does not announce it.
  */
 function isServed({ name, flags }: Interface, { ip, length }: InterfaceAddress, { nic }: Served): boolean {
   const isHidden = flags.includes('LOOPBACK') || flags.includes('NOARP');
   return name === nic || !isHidden || length < (ip.includes(':') ? 128 : 32);
 }
 
-function foundAllTheSame(
+function checkLeftover(
   result: MonitorResult,
   { ip }: Served,
   places: readonly Place[] | undefined,
 ): MonitorResult {
   const [place] = places ?? [];
-  if (place !== undefined) return { status: 'failed', reason: `${ip} is on ${wordsOf(place.on)}` };
+  if (place !== undefined) return { status: 'failed', reason: `${ip} is on ${describeInterface(place.on)}` };
   if (places !== undefined || result.status !== 'not-running') return result;
-  return { status: 'unknown', reason: `nobody can tell whether this node has ${ip}: ip gives no list` };
+  return {
+    status: 'unknown',
+    reason: `cannot determine whether this node has ${ip}: ip failed to list the addresses`,
+  };
 }
 
-function wordsOf({ name, flags }: Interface): string {
-  return flags.includes('UP') ? `${name}, where its agent does not find it` : `${name}, which is down`;
+function describeInterface({ name, flags }: Interface): string {
+  return flags.includes('UP') ? `${name}, but its agent does not detect it` : `${name}, which is down`;
 }
 
-/** Removes the address where the agent left it: a look at all interfaces proves it gone, not the agent's answer. */
+/** Removes the address if the agent left it behind, and verifies the result on all interfaces. */
 async function remove(
   left: () => Operation,
   served: Served,
@@ -146,23 +149,21 @@ async function remove(
 ): Promise<OperationResult> {
   const { ip, namespace } = served;
   const places = await placesOf(left(), served);
-  let words = '';
+  let detail = '';
   for (const { length, on } of places ?? []) {
     const args = ['address', 'delete', `${ip}/${length}`, 'dev', on.name];
     const outcome = await runIp(left(), args, namespace);
     if (outcome.kind !== 'exited' || outcome.code !== 0)
-      words = `: ${explainOutcome('ip address delete', outcome, left().timeout)}`;
+      detail = `: ${explainOutcome('ip address delete', outcome, left().timeout)}`;
   }
   const still = places?.length === 0 ? places : await placesOf(left(), served);
   const [first] = still ?? [];
-  if (first !== undefined) return failed(`${ip} can't be removed from ${first.on.name}${words}`);
+  if (first !== undefined) return failed(`cannot remove ${ip} from ${first.on.name}${detail}`);
   if (still !== undefined) return { ok: true };
-  return result.ok
-    ? failed(`nobody can tell whether ${ip} is gone: ip gives no list of the addresses`)
-    : result;
+  return result.ok ? failed(`cannot verify that ${ip} was removed: ip failed to list the addresses`) : result;
 }
 
-/** Keeps other addresses: with a primary one, the kernel removes all later ones of its network, unless told not to. */
+/** Sets promote_secondaries, without which removing a primary address also removes its secondary addresses. */
 async function spareOthers(operation: Operation, served: Served, places: readonly Place[]): Promise<void> {
   if (served.namespace !== undefined) return;
   for (const { secondary, on } of places) {
@@ -171,7 +172,10 @@ async function spareOthers(operation: Operation, served: Served, places: readonl
     await operation.ports.files
       .append(path, new TextEncoder().encode('1'), { sync: false })
       .catch((error: unknown) =>
-        operation.log.warn({ path, reason: String(error) }, 'other addresses may go'),
+        operation.log.warn(
+          { path, reason: String(error) },
+          'cannot enable promote_secondaries; other addresses may be removed too',
+        ),
       );
   }
 }
@@ -180,8 +184,8 @@ function pathOf(operation: Operation, ip: string): string {
   return `${operation.runFolder}/addresses/${ip}`;
 }
 
-// * Decides whether an address on this host is the service's or the host's own: without its own, the host would be cut off
-// from that network. A start notes in the run folder which address it adds; without a note, the kernel's data decides.
+// The functions below decide whether an address belongs to a service or to the host, which would lose connectivity
+// without it. A start records each address that it adds in the run directory. Otherwise, the kernel state decides.
 
 /** Rejects with HostError. */
 async function noteOwner(operation: Operation, ip: string, owner: Owner): Promise<void> {
@@ -196,7 +200,7 @@ async function notedOwner(operation: Operation, ip: string): Promise<Owner | und
   return text === 'service' || text === 'host' ? text : undefined;
 }
 
-/** Removes the note of an address that is gone from here. One that stays only means that the next start may go on. */
+/** Removes the owner record of a removed address. A leftover record only allows the next start to proceed. */
 async function forgetOwner(operation: Operation, ip: string): Promise<void> {
   await operation.ports.files.remove(pathOf(operation, ip)).catch(unreadable);
 }
@@ -206,13 +210,13 @@ function unreadable(error: unknown): undefined {
 }
 
 function ownerOf(place: Place, noted: Owner | undefined, { unnoted }: Pick<Operation, 'unnoted'>): Owner {
-  return noted ?? (unnoted !== true && isNetworks(place) ? 'host' : 'service');
+  return noted ?? (unnoted !== true && isPrimaryAddress(place) ? 'host' : 'service');
 }
 
-/** Whether the interface is in its network by this address: a service's is added to a network that the host is in. */
-function isNetworks({ ip, length, secondary, on }: Place): boolean {
+/** Whether this is the interface's own address in its network. A service address is always an additional one. */
+function isPrimaryAddress({ ip, length, secondary, on }: Place): boolean {
   if (!ip.includes(':')) return !secondary && length < 32;
-  // IPv6 has no order among addresses.
+  // IPv6 has no primary and secondary addresses.
   const others = on.addresses.filter((one) => one.ip.includes(':') && !/^fe[89ab]/.test(one.ip));
   return others.length === 1 && length < 128;
 }

@@ -1,20 +1,20 @@
-/** Calls systemctl and puts its answers into words. */
+/** Runs systemctl and describes its failures. */
 import { shortened } from '#src/config/harmless.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
 import { explainOutcome } from './outcome-messages.ts';
 
-/** Never rejects. Cut short by the operation's deadline and cancellation; a job of systemd's goes on all the same. */
+/** Never rejects. A timeout or cancellation kills systemctl, but the systemd job continues. */
 export function callSystemctl(operation: Operation, args: readonly string[]): Promise<CommandOutcome> {
   return runProgram(operation, 'systemctl', ['--no-pager', '--no-ask-password', ...args]);
 }
 
-/** Why a call was no success, in one line: systemctl's last one only says where to read more. */
+/** Describes a failure in one line. The last line of systemctl's output only refers to the journal. */
 export function systemctlReason(outcome: CommandOutcome, timeout: Millis): string {
   return explainOutcome('systemctl', outcome, timeout, ({ code, stdout, stderr }) => {
     const lines = `${stderr}\n${stdout}`.split('\n').map((line) => line.trim());
-    const said = lines.find((line) => line !== '' && !/^(?:See |Warning: )/.test(line));
-    return `systemctl: ${shortened(said ?? 'no reason given', 300)} (exit code ${code})`;
+    const message = lines.find((line) => line !== '' && !/^(?:See |Warning: )/.test(line));
+    return `systemctl: ${shortened(message ?? 'no reason given', 300)} (exit code ${code})`;
   });
 }

@@ -1,4 +1,4 @@
-/** What a unit's state in `systemctl show` means for a resource. Properties: org.freedesktop.systemd1(5). */
+/** Interprets the output of `systemctl show`. The properties are documented in org.freedesktop.systemd1(5). */
 import { parseDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { MonitorResult } from './agent.ts';
@@ -23,7 +23,7 @@ export const SHOWN = [
 
 export type UnitState = Readonly<Partial<Record<(typeof SHOWN)[number], string>>>;
 
-/** Undefined when the text has no state: systemd did not answer. */
+/** Returns undefined if the output contains no state, which means that systemd did not respond. */
 export function parseUnit(text: string): UnitState | undefined {
   const pairs = text
     .split('\n')
@@ -33,7 +33,7 @@ export function parseUnit(text: string): UnitState | undefined {
   return state.ActiveState === undefined ? undefined : state;
 }
 
-/** Only `active` and `reloading` count as running; a failed unit without processes does not run. */
+/** Only an active or reloading unit is running. A failed unit without processes is not running. */
 export function judgeUnit(state: UnitState, isProbe = false): MonitorResult {
   const name = state.Id ?? 'the unit';
   switch (state.ActiveState) {
@@ -51,18 +51,18 @@ export function judgeUnit(state: UnitState, isProbe = false): MonitorResult {
     case 'inactive':
     case 'failed':
       if (hasProcesses(state))
-        return { status: 'failed', reason: `${name} is ${state.ActiveState}, but has processes left` };
+        return { status: 'failed', reason: `${name} is ${state.ActiveState}, but still has processes` };
       // A start job waits for the unit's dependencies, and outlives the systemctl that queued it.
       if (Number(state.Job) > 0)
         return { status: isProbe ? 'unknown' : 'degraded', reason: `systemd has queued a job for ${name}` };
       return { status: 'not-running', reason: whyDown(name, state) };
     default:
-      return { status: 'unknown', reason: `${name} is in the state "${state.ActiveState ?? ''}"` };
+      return { status: 'unknown', reason: `${name} is in state "${state.ActiveState ?? ''}"` };
   }
 }
 
 function whyDown(name: string, state: UnitState): string {
-  if (state.LoadState === 'not-found') return `there is no ${name} on this node`;
+  if (state.LoadState === 'not-found') return `${name} does not exist on this node`;
   if (state.LoadState === 'masked') return `${name} is masked`;
   return state.ActiveState === 'failed' ? `${name} has failed (${state.Result ?? 'no reason given'})` : '';
 }
@@ -70,12 +70,12 @@ function whyDown(name: string, state: UnitState): string {
 function hasProcesses(state: UnitState): boolean {
   return [state.MainPID, state.ControlPID, state.TasksCurrent].some((text) => {
     const count = Number(text);
-    // systemd writes 2^64 - 1 for "no such thing".
+    // systemd reports 2^64 - 1 for an unset value.
     return Number.isInteger(count) && count > 0 && count < 2 ** 31;
   });
 }
 
-/** `1min 30s` in ms; undefined for `infinity` and what is no time. Format: systemd.time(7). */
+/** Parses a time span such as `1min 30s`; see systemd.time(7). Returns undefined for `infinity` or invalid input. */
 export function parseSpan(text: string | undefined): Millis | undefined {
   const parts = (text ?? '').split(' ').map((part) => {
     const micros = /^(\d+)us$/.exec(part);

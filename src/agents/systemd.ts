@@ -1,4 +1,4 @@
-/** The `systemd` type: a unit that systemd starts and stops when Picket orders it. */
+/** The `systemd` type: a systemd unit that Picket starts and stops. */
 import type { Millis } from '#src/host/ports.ts';
 import type {
   Agent,
@@ -20,12 +20,12 @@ const TIMING: AgentTiming = {
   stopTimeout: 100_000,
   monitors: [{ depth: 0, interval: 10_000, timeout: 20_000 }],
 };
-/** Time from systemd's own limit to Picket's. */
-const ROOM_MS = 10_000;
+/** Margin added to systemd's own timeout. */
+const MARGIN_MS = 10_000;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', 'Its name; the unit as well, unless `unit` says otherwise.', { required: true }),
-  attribute('unit', 'The unit, e.g. `nginx` or `backup.timer`; without a suffix it is a .service.', {
+  attribute('name', 'Name of the resource. Also the unit name, unless `unit` is set.', { required: true }),
+  attribute('unit', 'Unit name, such as `nginx` or `backup.timer`. The default suffix is .service.', {
     unique: true,
     uniqueKey: fullName,
   }),
@@ -36,7 +36,7 @@ export function createSystemdAgent(unitOf: (resource: Operation['resource']) => 
     type: 'systemd',
     aliases: [],
     primary: 'name',
-    summary: 'A unit of systemd. It must not be enabled there, else every node starts it at boot.',
+    summary: 'A systemd unit. Do not enable the unit, or every node will start it at boot.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
@@ -54,7 +54,7 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   if (before.UnitFileState === 'enabled') {
     operation.log.warn(
       { unit },
-      'systemd starts this unit at boot on its own; run "systemctl disable" on every node',
+      'the unit is enabled, so systemd starts it at boot; run "systemctl disable" on every node',
     );
   }
   await permitStart(operation, unit);
@@ -66,8 +66,10 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   const after = await judge(operation, unit);
   if (after.status === 'running') await stopAfterPicket(operation, unit);
   if (after.status === 'running' || after.status === 'degraded') return { ok: true };
-  const oneshot = before.Type === 'oneshot' ? ' (a unit of Type=oneshot needs RemainAfterExit=yes)' : '';
-  return failed(`${unit} does not run after its start${oneshot}${after.reason && `: ${after.reason}`}`);
+  const oneshot = before.Type === 'oneshot' ? ' (a Type=oneshot unit needs RemainAfterExit=yes)' : '';
+  return failed(
+    `${unit} is not running after it was started${oneshot}${after.reason && `: ${after.reason}`}`,
+  );
 }
 
 /** A service that a socket, timer or path unit has started would keep running after the move to another node. */
@@ -85,7 +87,7 @@ async function monitor(operation: Operation, unit: string): Promise<MonitorResul
   const found = await judge(operation, unit);
   await updatePermit(operation, unit, found);
   if (operation.probe === true) return found;
-  // Also for a unit that an earlier version of Picket has started.
+  // This also covers a unit that an earlier release of Picket started.
   if (found.status === 'running') await stopAfterPicket(operation, unit);
   if (found.status !== 'not-running') return found;
   for (const triggered of await triggeredBy(operation, unit))
@@ -97,22 +99,22 @@ async function monitor(operation: Operation, unit: string): Promise<MonitorResul
 async function triggeredBy(operation: Operation, unit: string): Promise<readonly string[]> {
   if (!/\.(?:socket|timer|path|automount)$/.test(unit)) return [];
   const state = await show(operation, unit);
-  // Without an answer, the default of systemd applies: the service of the same name.
+  // If the query fails, assume systemd's default, which is the service of the same name.
   if (typeof state === 'string') return [unit.replace(/\.\w+$/, '.service')];
   return state.Triggers?.split(' ').filter(isUnitName) ?? [];
 }
 
 async function stopUnit(operation: Operation, unit: string): Promise<OperationResult> {
-  // The permit goes first, so that no queued job, socket, timer or path unit can start the unit again.
+  // The permit is revoked first, so that no queued job, socket, timer or path unit can restart the unit.
   await revokePermit(operation, unit);
   await stopAtOnce(operation, unit);
   const outcome = await callSystemctl(operation, ['stop', '--', unit]);
   const after = await judge(operation, unit);
-  // Also when the call failed: a unit that systemd has never heard of does not run.
+  // This applies even if the call failed, because a unit that does not exist is not running.
   if (after.status === 'not-running') return { ok: true };
-  const calm = outcome.kind === 'exited' && outcome.code === 0;
-  const reason = calm
-    ? `${unit} still runs: ${after.reason || after.status}`
+  const succeeded = outcome.kind === 'exited' && outcome.code === 0;
+  const reason = succeeded
+    ? `${unit} is still running: ${after.reason || after.status}`
     : systemctlReason(outcome, operation.timeout);
   return { ok: false, reason, timedOut: outcome.kind === 'timed-out' };
 }
@@ -122,16 +124,16 @@ async function judge(operation: Operation, unit: string): Promise<MonitorResult>
   return typeof state === 'string' ? { status: 'unknown', reason: state } : judgeUnit(state, operation.probe);
 }
 
-/** State of the unit; a string says why there is none. */
+/** Returns the state of the unit, or an error message. */
 async function show(operation: Operation, unit: string): Promise<UnitState | string> {
-  if (!isUnitName(unit)) return `"${unit}" is no name of a unit`;
+  if (!isUnitName(unit)) return `"${unit}" is not a valid unit name`;
   const outcome = await callSystemctl(operation, ['show', `--property=${SHOWN.join(',')}`, '--', unit]);
   const state = outcome.kind === 'exited' && outcome.code === 0 ? parseUnit(outcome.stdout) : undefined;
-  return state === undefined ? systemctlReason(outcome, operation.timeout) : counted(operation, state);
+  return state === undefined ? systemctlReason(outcome, operation.timeout) : withTaskCount(operation, state);
 }
 
-/** Without accounting systemd does not know how many processes a unit has; its control group does. */
-async function counted({ ports }: Operation, state: UnitState): Promise<UnitState> {
+/** Without task accounting, systemd has no process count, so it is read from the unit's control group. */
+async function withTaskCount({ ports }: Operation, state: UnitState): Promise<UnitState> {
   const group = state.ControlGroup ?? '';
   if (group === '' || Number(state.TasksCurrent) < 2 ** 31) return state;
   for (const hierarchy of ['', '/systemd', '/unified']) {
@@ -148,7 +150,7 @@ function timingOf(state: UnitState | string): AgentTiming {
   if (typeof state === 'string') return TIMING;
   const limit = (text: string | undefined, otherwise: Millis): Millis => {
     const own = parseSpan(text);
-    return own === undefined || own === 0 ? otherwise : own + ROOM_MS;
+    return own === undefined || own === 0 ? otherwise : own + MARGIN_MS;
   };
   return {
     startTimeout: limit(state.TimeoutStartUSec, TIMING.startTimeout),

@@ -1,7 +1,6 @@
 /**
- * Asks the libvirt of this host without virsh: a call costs a millisecond of processor time, a virsh process seventy,
- * which counts when a host takes over thirty guests. Each call has its own connection, so a guest that hangs holds up
- * no other.
+ * Calls the local libvirt daemon directly. A call costs 1 ms of CPU time instead of 70 ms for virsh, which matters when
+ * a host takes over thirty guests. Each call has its own connection, so a hung guest does not block calls for another.
  */
 import {
   type Clock,
@@ -22,21 +21,21 @@ export interface DaemonPorts {
   readonly commands: Pick<Commands, 'dial'>;
 }
 
-const EVERYTHING = '/run/libvirt/libvirt-sock';
-/** By URI: the daemon for that hypervisor alone, and the one for everything. */
+const MONOLITHIC_SOCKET = '/run/libvirt/libvirt-sock';
+/** Sockets by URI: the modular daemon first, then the monolithic one. */
 const SOCKETS: Readonly<Record<string, readonly string[]>> = {
-  [QEMU_URI]: ['/run/libvirt/virtqemud-sock', EVERYTHING],
-  [XEN_URI]: ['/run/libvirt/virtxend-sock', EVERYTHING],
+  [QEMU_URI]: ['/run/libvirt/virtqemud-sock', MONOLITHIC_SOCKET],
+  [XEN_URI]: ['/run/libvirt/virtxend-sock', MONOLITHIC_SOCKET],
 };
 const LOOKUP_BY_NAME = 23;
 const SILENT = { stdout: '', stderr: '' } as const;
 
-/** Outcome as virsh would end; `reading`: values that virsh would print; `refusal`: libvirt's number, which it doesn't tell. */
+/** The equivalent virsh outcome, plus the parsed values (`reading`) and libvirt's error code (`refusal`). */
 export type DaemonOutcome = CommandOutcome & { readonly reading?: Reading; readonly refusal?: number };
 
 /**
- * Does what `Commands.run` of virsh would do with these arguments behind its URI, and `input` on its standard input.
- * Undefined when virsh has to be started instead: nothing was asked of the guest then. Never rejects.
+ * Performs the equivalent of running virsh with these arguments and `input` on standard input. Returns undefined if
+ * the caller must fall back to virsh, in which case the request has not been sent. Never rejects.
  */
 export async function askDaemon(
   { clock, commands }: DaemonPorts,
@@ -50,7 +49,7 @@ export async function askDaemon(
   const request = sockets.length > 0 ? requestFor(args, input) : undefined;
   if (request === undefined || cancel?.aborted === true) return undefined;
   let rpc: Rpc | undefined;
-  let asked = false;
+  let sent = false;
   let over = false;
 
   async function connect(): Promise<Rpc | undefined> {
@@ -72,13 +71,13 @@ export async function askDaemon(
       // The reply ends with the domain id, -1 for a domain that is off.
       if (inactiveOnly && createXdrReader(domain.subarray(-4)).word() !== -1)
         return refused(ACTIVE, REFUSAL.invalid);
-      asked = true;
-      const told = answer(await libvirt.call(procedure, content(domain)));
+      sent = true;
+      const reply = answer(await libvirt.call(procedure, content(domain)));
       const done = { kind: 'exited', code: 0, stderr: '' } as const;
-      return typeof told === 'string' ? { ...done, stdout: told } : { ...done, stdout: '', reading: told };
+      return typeof reply === 'string' ? { ...done, stdout: reply } : { ...done, stdout: '', reading: reply };
     } catch (error) {
       if (error instanceof RpcRefused) return refused(error.message, error.code);
-      return asked ? refused(`Disconnected from ${uri} due to ${errorMessage(error)}`) : undefined;
+      return sent ? refused(`Disconnected from ${uri} due to ${errorMessage(error)}`) : undefined;
     }
   }
 
@@ -98,7 +97,7 @@ export async function askDaemon(
 
 const ACTIVE = 'Domain is already active';
 
-function refused(words: string, refusal?: number): DaemonOutcome {
-  const outcome = { kind: 'exited', code: 1, stdout: '', stderr: `error: ${words}\n` } as const;
+function refused(message: string, refusal?: number): DaemonOutcome {
+  const outcome = { kind: 'exited', code: 1, stdout: '', stderr: `error: ${message}\n` } as const;
   return refusal === undefined ? outcome : { ...outcome, refusal };
 }

@@ -1,4 +1,4 @@
-/** Reads and replaces the images that a domain's writable disks refer to. Pure. */
+/** Reads and replaces the images that a domain's writable disks refer to. */
 import { diskOf } from './domain-xml.ts';
 import { find, readTree, type XmlNode } from './xml-tree.ts';
 

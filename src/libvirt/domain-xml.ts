@@ -1,6 +1,6 @@
 /**
- * Requirements of a guest on its host, from its libvirt definition (`virsh dumpxml`). Format: libvirt's domain XML,
- * https://libvirt.org/formatdomain.html. Only what decides whether a host can run it; unknown parts are left aside.
+ * Extracts a guest's host requirements from its domain XML (https://libvirt.org/formatdomain.html). Elements that do
+ * not affect whether a host can run the guest are ignored.
  */
 import { find, readTree, textAt, type XmlNode } from './xml-tree.ts';
 
@@ -9,11 +9,11 @@ export interface DomainDefinition {
   readonly uuid: string;
   /** `kvm`, `qemu`, `xen` ... */
   readonly type: string;
-  /** Architecture, machine and emulator; libvirt chooses what is undefined. */
+  /** libvirt chooses the architecture, machine and emulator if they are undefined. */
   readonly arch: string | undefined;
   readonly machine: string | undefined;
   readonly emulator: string | undefined;
-  /** Memory of the guest without hotplug, whatever the balloon leaves of it now. */
+  /** The guest's memory, excluding hotplug and regardless of the current balloon size. */
   readonly memoryKiB: number;
   /** Whether the memory comes from the host's huge pages, which the host's free memory does not include. */
   readonly hugePages: boolean;
@@ -21,15 +21,15 @@ export interface DomainDefinition {
   readonly cpu: { readonly mode: string; readonly model: string; readonly xml: string };
   readonly disks: readonly DomainDisk[];
   readonly networks: readonly DomainNetwork[];
-  /** Files that must exist beside the disks: kernel, firmware ... */
+  /** Required files other than disks, such as the kernel and firmware. */
   readonly files: readonly { readonly what: string; readonly path: string }[];
-  /** Reasons why the guest is tied to a host and can't migrate, in words. */
+  /** Reasons why the guest is tied to a host and cannot migrate. */
   readonly tied: readonly string[];
   /** Its TPM: the directory or file with the state of an emulated one, or `host` for the host's own chip. */
   readonly tpm: string | undefined;
   /** The libvirt secrets that it requires, by UUID or usage name. */
   readonly secrets: readonly string[];
-  /** The channel of the QEMU guest agent; `connected` is only known of a running guest. */
+  /** The QEMU guest agent channel. Only a running guest can report `connected`. */
   readonly agent: 'none' | 'configured' | 'connected';
 }
 
@@ -41,7 +41,7 @@ export interface DomainDisk {
   readonly source: string;
   readonly device: string;
   readonly readonly: boolean;
-  /** Whether the guest also starts without the disk. */
+  /** Whether the guest can start without the disk. */
   readonly optional: boolean;
 }
 
@@ -68,7 +68,7 @@ const KIB: Readonly<Record<string, number>> = {
   TiB: 1024 ** 3,
 };
 
-/** Undefined when the text is no definition of a domain with a name. Never throws. */
+/** Returns undefined unless the text defines a named domain. Never throws. */
 export function parseDomain(xml: string): DomainDefinition | undefined {
   const root = readTree(xml);
   if (root?.name !== 'domain' || textAt(root, 'name') === '') return undefined;
@@ -100,7 +100,7 @@ function memoryOf(node: XmlNode | undefined): number {
 
 function cpuOf(root: XmlNode, xml: string): DomainDefinition['cpu'] {
   const node = find(root, 'cpu')[0];
-  // The element as libvirt wrote it: `hypervisor-cpu-compare` takes it like that.
+  // `hypervisor-cpu-compare` needs the element exactly as libvirt wrote it.
   const text = node === undefined ? '' : (/<cpu[\s>][\s\S]*?<\/cpu>|<cpu[^>]*\/>/.exec(xml)?.[0] ?? '');
   return { mode: node?.attributes['mode'] ?? '', model: textAt(node, 'model'), xml: text };
 }
@@ -161,13 +161,15 @@ function filesOf(root: XmlNode): DomainDefinition['files'] {
 
 function tiesOf(root: XmlNode): readonly string[] {
   const devices = find(root, 'devices', 'hostdev').map(
-    ({ attributes }) => `a ${attributes['type'] ?? ''} device of the host is passed through to it`,
+    ({ attributes }) => `a host ${attributes['type'] ?? ''} device is passed through to the guest`,
   );
-  const folders = find(root, 'devices', 'filesystem').map(() => 'it shares a folder with its host');
+  const directories = find(root, 'devices', 'filesystem').map(
+    () => 'the guest shares a directory with its host',
+  );
   const nics = find(root, 'devices', 'interface')
     .filter(({ attributes }) => attributes['type'] === 'hostdev')
-    .map(() => 'a network device of the host is passed through to it');
-  return [...devices, ...nics, ...folders];
+    .map(() => 'a host network device is passed through to the guest');
+  return [...devices, ...nics, ...directories];
 }
 
 function tpmOf(root: XmlNode): string | undefined {

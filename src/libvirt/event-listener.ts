@@ -1,4 +1,4 @@
-/** Reports guests that die: one `virsh event` for all guests of a libvirt, started again when it ends. */
+/** Detects guests that die, with one `virsh event` process per libvirt connection. It is restarted if it exits. */
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
@@ -17,12 +17,12 @@ export interface EventListenerPorts {
 
 const FIRST_PAUSE_MS: Millis = 500;
 const LONGEST_PAUSE_MS: Millis = 30_000;
-/** Longest time until a new virsh receives events; what happened meanwhile is found by a look. */
-const DEAF_MS: Millis = 1_000;
-/** Time after which a connection is proven, so that the pauses between tries begin short again. */
+/** Time for a new virsh to subscribe to events. All guests are then checked for events that were missed. */
+const SUBSCRIBE_MS: Millis = 1_000;
+/** The retry delay is reset once a connection has lasted this long. */
 const STEADY_MS: Millis = 10_000;
 
-/** Listens until its last listener has left; `empty` is called then, and it is not used again. */
+/** Runs until the last listener is removed, then calls `empty`. The object cannot be reused afterward. */
 export function createEventListener(
   { clock, commands }: EventListenerPorts,
   log: Log,
@@ -31,7 +31,7 @@ export function createEventListener(
 ): EventListener {
   const listeners = new Map<string, Set<Listener>>();
   let pauseNext = FIRST_PAUSE_MS;
-  let told = false;
+  let warned = false;
   let stop: Cancel = () => {};
 
   function listen(): void {
@@ -42,22 +42,21 @@ export function createEventListener(
         args: ['--quiet', '--connect', uri, 'event', '--event', 'lifecycle', '--loop', '--timestamp'],
         env: VIRSH_ENVIRONMENT,
       },
-      hear,
+      handleLine,
       (how) => {
         settled();
-        tellAll();
+        notifyAll();
         if (clock.now() - begun >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
-        if (!told)
-          log.warn({ how }, 'libvirt tells no events any more; guests are looked at by their intervals');
-        told = true;
+        if (!warned) log.warn({ how }, 'libvirt event stream ended; relying on periodic monitors');
+        warned = true;
         stop = clock.after(pauseNext, listen);
         pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
       },
     );
-    const settled = clock.after(DEAF_MS, () => {
-      if (told) log.info({}, 'libvirt tells events again');
-      told = false;
-      tellAll();
+    const settled = clock.after(SUBSCRIBE_MS, () => {
+      if (warned) log.info({}, 'libvirt event stream restored');
+      warned = false;
+      notifyAll();
     });
     stop = () => {
       settled();
@@ -65,11 +64,11 @@ export function createEventListener(
     };
   }
 
-  function tellAll(): void {
+  function notifyAll(): void {
     for (const all of listeners.values()) call(all);
   }
 
-  function hear(line: string): void {
+  function handleLine(line: string): void {
     const event = parseEvent(line);
     if (event !== undefined && isAlarming(event)) call(listeners.get(event.guest) ?? new Set());
   }
@@ -102,8 +101,8 @@ export interface GuestEvent {
 }
 
 /**
- * Events of a guest from `virsh event --timestamp`: `DATE: event 'lifecycle' for domain 't1': Stopped Failed`. Event in a
- * line of virsh; undefined for other lines. Older virsh writes the name without quotes.
+ * Parses a line from `virsh event --timestamp`, such as `DATE: event 'lifecycle' for domain 't1': Stopped Failed`.
+ * Returns undefined for other lines. Older versions of virsh do not quote the name.
  */
 export function parseEvent(line: string): GuestEvent | undefined {
   const match = /event 'lifecycle' for domain (?:'(.+)'|(\S+)): (\w+)(?: (.*))?$/.exec(line.trim());
@@ -111,7 +110,7 @@ export function parseEvent(line: string): GuestEvent | undefined {
   return guest === undefined ? undefined : { guest, what: match?.[3] ?? '', detail: match?.[4] ?? '' };
 }
 
-/** Whether the guest may have died, or stands still. Only a look tells what follows from that. */
+/** Whether the guest may have died or been paused. A monitor must determine the actual state. */
 export function isAlarming({ what }: GuestEvent): boolean {
   return ['Stopped', 'Crashed', 'Suspended', 'PMSuspended', 'Undefined'].includes(what);
 }

@@ -1,4 +1,4 @@
-/** URI of this host's own libvirt: on a Xen host that of Xen, else that of QEMU. */
+/** Selects the local libvirt URI: Xen on a Xen host, and QEMU otherwise. */
 import type { Files } from '#src/host/ports.ts';
 
 export const QEMU_URI = 'qemu:///system';
@@ -14,7 +14,7 @@ export async function isXenHost(files: Pick<Files, 'read'>): Promise<boolean> {
   return isXen(new TextDecoder().decode(await files.read(XEN_CAPABILITIES).catch(() => undefined)));
 }
 
-/** Xen's own file, which tells a host (dom0) from a guest of Xen. */
+/** This file distinguishes a Xen host (dom0) from a Xen guest. */
 export const XEN_CAPABILITIES = '/proc/xen/capabilities';
 
 export function isXen(capabilities: string): boolean {

@@ -1,4 +1,4 @@
-/** A guest's state and the job on it: values of libvirt's protocol, or read here from what virsh prints. Pure. */
+/** A guest's state and job, with parsers for the output of virsh. */
 
 export interface DomainState {
   /** `running`, `shut off`, `paused` ... */
@@ -10,7 +10,7 @@ export interface DomainState {
 export interface JobInfo {
   /** `None` when there is no job. */
   readonly type: string;
-  /** `Outgoing migration`, `Save` ...; empty where virsh does not tell. */
+  /** Such as `Outgoing migration` or `Save`; empty if not reported. */
   readonly operation: string;
   readonly processed: number;
   readonly remaining: number;
@@ -21,20 +21,20 @@ export interface JobInfo {
   readonly iteration: number | undefined;
 }
 
-/** Answer to `domstate` or `domjobinfo`; empty for other verbs, and for a text that is no such answer. */
+/** The result of `domstate` or `domjobinfo`. Empty for other commands and for unrecognized output. */
 export interface Reading {
   readonly state?: DomainState;
   readonly job?: JobInfo;
 }
 
-/** `verb`: what virsh was asked for. */
+/** `verb` is the virsh command that produced the text. */
 export function readingOf(verb: string | undefined, text: string): Reading {
   if (verb === 'domjobinfo') return { job: parseJobInfo(text) };
   const state = verb === 'domstate' ? parseDomainState(text) : undefined;
   return state === undefined ? {} : { state };
 }
 
-/** Undefined when the text is no such answer. */
+/** Returns undefined for unrecognized output. */
 export function parseDomainState(text: string): DomainState | undefined {
   const match = /^([a-z][a-z ]*?)(?: \((.*)\))?$/.exec(text.trim());
   return match?.[1] === undefined ? undefined : { state: match[1], reason: match[2] ?? '' };
@@ -50,7 +50,7 @@ const UNITS: Readonly<Record<string, number>> = {
   PiB: 1024 ** 5,
 };
 
-/** Reads `Data remaining: 12.500 MiB` and the like, one a line. */
+/** Parses lines such as `Data remaining: 12.500 MiB`. */
 export function parseJobInfo(text: string): JobInfo {
   const values = new Map(
     text

@@ -1,12 +1,12 @@
 /**
- * Refusals of libvirt, identified by its own numbers (virErrorNumber in its virterror.h), which never change. Its
- * messages come in the language of its host, so they only help where virsh was asked, which tells no number. Pure.
+ * Classifies libvirt errors by their stable codes (virErrorNumber in virterror.h). The messages are localized, so they
+ * are matched only for virsh, which does not print the code.
  */
 
 export interface Refusal {
-  /** libvirt's number; undefined where virsh was asked. */
+  /** libvirt's error code; undefined if the call went through virsh. */
   readonly code?: number | undefined;
-  /** Message as virsh wrote it, or would have. */
+  /** The message as virsh prints it. */
   readonly stderr: string;
 }
 
@@ -14,7 +14,7 @@ export const REFUSAL = {
   /** The driver does not implement the request. */
   unimplemented: 3,
   absent: 42,
-  /** Not possible in the state that the domain is in. */
+  /** The operation is not valid in the domain's current state. */
   invalid: 55,
   timeout: 68,
   aborted: 78,
@@ -23,27 +23,27 @@ export const REFUSAL = {
   otherCpu: 91,
 } as const;
 
-/** Whether no domain of that name is known or lives. */
+/** Whether the domain does not exist. */
 export function isAbsent(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.absent, /failed to get domain|Domain not found/i);
 }
 
-/** Answer to a start: the domain is there already, maybe as the remains of a migration, so this alone is no success. */
+/** For a start: the domain is already active. It may be a leftover from a migration, so this is not a success. */
 export function isActive(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.invalid, /already active/);
 }
 
-/** Answer to a press of the power button: the domain is off. */
+/** For a shutdown: the domain is already off. */
 export function isOff(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.invalid, /not running/);
 }
 
-/** The request waited 30 s behind another job of libvirt on the guest, and was given up. */
+/** The request timed out after waiting 30 s for another libvirt job on the guest. */
 export function isOutOfTurn(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.timeout, /cannot acquire state change lock|Timed out/);
 }
 
-/** Answer to a question about a job: the domain is the target of a migration in progress. */
+/** For a job query: the domain is the target of a migration in progress. */
 export function isIncoming(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.unsupported, /available only on the source host/);
 }
@@ -53,6 +53,6 @@ export function isUnsupported(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.unimplemented, /not supported by the connection driver/);
 }
 
-function is({ code, stderr }: Refusal, number: number, words: RegExp): boolean {
-  return code === undefined ? words.test(stderr) : code === number;
+function is({ code, stderr }: Refusal, number: number, pattern: RegExp): boolean {
+  return code === undefined ? pattern.test(stderr) : code === number;
 }

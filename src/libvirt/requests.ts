@@ -1,6 +1,6 @@
 /**
- * Picket's most frequent requests for guests, in libvirt's own protocol (its src/remote/remote_protocol.x), and what the
- * answers say: a text that virsh would print, or values that it would print. Pure.
+ * Encodes Picket's most frequent requests in libvirt's RPC protocol (src/remote/remote_protocol.x), and decodes the
+ * replies into the text or values that virsh would print.
  */
 import type { Reading } from './readings.ts';
 import { createXdrReader, joined, sizeParameter, text, textParameter, word, type XdrReader } from './xdr.ts';
@@ -9,14 +9,14 @@ export interface Request {
   /** Name of the guest; undefined when the request is not about one. */
   readonly guest: string | undefined;
   readonly procedure: number;
-  /** `domain`: as libvirt writes the guest's name; empty without one. */
+  /** `domain` is libvirt's encoded reference to the guest, or empty if there is no guest. */
   readonly content: (domain: Uint8Array) => Uint8Array;
   readonly answer: (reply: Uint8Array) => string | Reading;
   /** Whether the request is only made for a guest that is off. */
   readonly inactiveOnly: boolean;
 }
 
-/** Options that were given, with their values; empty where they have none. */
+/** The given options and their values. Flags have an empty value. */
 type Given = ReadonlyMap<string, string>;
 
 interface Verb {
@@ -28,7 +28,7 @@ interface Verb {
   readonly inactiveOnly?: true;
 }
 
-/** Verb with options that are one bit each. */
+/** Creates a verb whose options are flag bits. */
 function flagged(procedure: number, bits: Readonly<Record<string, number>> = {}): Verb {
   return {
     procedure,
@@ -93,7 +93,7 @@ const SHUTDOWN_MODES: Readonly<Record<string, number>> = { acpi: 1, agent: 2 };
 const VERBS: Readonly<Record<string, Verb>> = {
   domstate: { ...flagged(212, { '--reason': 0 }), answer: readState },
   domjobinfo: { ...flagged(298), answer: readJob },
-  // Only whether there is an answer counts.
+  // The content of the reply is irrelevant.
   domstats: {
     procedure: 344,
     options: { '--iothread': false },
@@ -138,7 +138,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
   },
 };
 
-/** Request for virsh's arguments, from the verb on, and its standard input; undefined for what only virsh can do. */
+/** Translates virsh arguments, starting with the verb, into a request. Undefined if only virsh supports them. */
 export function requestFor([name = '', ...rest]: readonly string[], input?: string): Request | undefined {
   if (input !== undefined) return name === 'define' ? definition(input) : undefined;
   if (name === 'list') return list(rest);
@@ -180,7 +180,7 @@ const LIST_BITS: Readonly<Record<string, number>> = {
   '--with-managed-save': 256,
 };
 
-/** Lists names of guests, one a line: those that run, unless others are asked for. */
+/** Lists guest names, one per line. By default, only active guests are listed. */
 function list(options: readonly string[]): Request | undefined {
   if (!options.includes('--name') || !options.every((option) => Object.hasOwn(LIST_BITS, option)))
     return undefined;
@@ -222,7 +222,7 @@ function migrateContent(domain: Uint8Array, given: Given): Uint8Array {
   );
 }
 
-/** virDomainState, and the reasons of each. */
+/** virDomainState, with the reasons for each state. */
 const STATES: readonly (readonly [state: string, ...reasons: readonly string[]])[] = [
   ['no state', 'unknown'],
   [

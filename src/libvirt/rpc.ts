@@ -1,27 +1,26 @@
 /**
- * Connection to the libvirt of this host by its own protocol, one call at a time
- * (https://libvirt.org/kbase/internals/rpc.html). The protocol's numbers never change: the clients of older versions
- * have to go on working.
+ * An RPC connection to the local libvirt daemon, with one call at a time
+ * (https://libvirt.org/kbase/internals/rpc.html). The protocol numbers are stable, because libvirt supports old clients.
  */
 import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
 import { createXdrReader, joined, text, word } from './xdr.ts';
 
 export interface Rpc {
-  /** Connects to the driver of `uri`. False when nobody answers, or root is not enough to log in. Never rejects. */
+  /** Opens the driver for `uri`. Returns false if the daemon is unreachable or requires authentication. Never rejects. */
   greet(uri: string): Promise<boolean>;
   /**
-   * Resolves with the answer's content, however long that takes. Rejects with RpcRefused when libvirt says no, with
-   * another Error when the connection ends before, or libvirt shows no sign of life for half a minute.
+   * Resolves with the reply's payload, without a timeout. Rejects with RpcRefused if libvirt returns an error, and with
+   * another Error if the connection closes or libvirt ignores keepalives for 30 s.
    */
   call(procedure: number, content?: Uint8Array): Promise<Uint8Array>;
-  /** Closes the connection within a second. If no answer is awaited, libvirt is told first, or it logs a complaint. */
+  /** Closes the connection within a second. An idle connection is closed cleanly, or libvirt would log an error. */
   close(): void;
 }
 
-/** libvirt answered; the message is its own, in the language of its host. */
+/** An error returned by libvirt. The message is in the host's locale. */
 export class RpcRefused extends Error {
   override readonly name = 'RpcRefused';
-  /** Error number, the same in any language: one of refusal.ts. */
+  /** The locale-independent error code; see refusal.ts. */
   readonly code: number;
 
   constructor(code: number, words: string) {
@@ -33,28 +32,28 @@ export class RpcRefused extends Error {
 const PROGRAM = 0x2000_8086;
 const VERSION = 1;
 const [CALL, REPLY, MESSAGE] = [0, 1, 2];
-/** Size of a message's header: length, program, version, procedure, type, serial, status, a word each. */
+/** The header has seven words: length, program, version, procedure, type, serial and status. */
 const HEADER = 28;
-const LONGEST = 32 * 1024 * 1024;
+const MAX_LENGTH = 32 * 1024 * 1024;
 
 const CONNECT_OPEN = 1;
 const CONNECT_CLOSE = 2;
 const AUTH_LIST = 66;
 
-/** Message of libvirt's keepalive protocol: a call may take its time, and a libvirt that hangs is still noticed. */
+/** A keepalive message, which detects a hung libvirt without limiting the duration of a call. */
 const PING = [HEADER, 0x6b65_6570, 1, 1, MESSAGE, 0, 0].map(word);
 const PING_MS: Millis = 5_000;
-const MOST_PINGS = 6;
+const MAX_PINGS = 6;
 const CLOSING_MS: Millis = 1_000;
 
 export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, path: string): Rpc {
-  let heard: Uint8Array = new Uint8Array();
+  let buffer: Uint8Array = new Uint8Array();
   let serial = 0;
   let awaited: PromiseWithResolvers<Uint8Array> | undefined;
   let lost: Error | undefined;
   let unanswered = 0;
   let ping: Cancel = () => {};
-  const stream = dial(path, hear, lose);
+  const stream = dial(path, receive, lose);
 
   function lose(how: string): void {
     lost = new Error(how);
@@ -70,25 +69,25 @@ export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, pat
   function watch(): void {
     ping = clock.after(PING_MS, () => {
       unanswered += 1;
-      if (unanswered > MOST_PINGS) return giveUp('it hangs');
+      if (unanswered > MAX_PINGS) return giveUp('unanswered keepalives');
       stream.send(joined(...PING));
       watch();
     });
   }
 
-  function hear(bytes: Uint8Array): void {
-    heard = joined(heard, bytes);
+  function receive(bytes: Uint8Array): void {
+    buffer = joined(buffer, bytes);
     unanswered = 0;
     try {
-      while (heard.length >= HEADER) {
-        const length = createXdrReader(heard).word();
-        if (length < HEADER || length > LONGEST) throw new RangeError('no length');
-        if (heard.length < length) return;
-        take(heard.subarray(0, length));
-        heard = heard.subarray(length);
+      while (buffer.length >= HEADER) {
+        const length = createXdrReader(buffer).word();
+        if (length < HEADER || length > MAX_LENGTH) throw new RangeError('invalid message length');
+        if (buffer.length < length) return;
+        take(buffer.subarray(0, length));
+        buffer = buffer.subarray(length);
       }
     } catch {
-      giveUp('it does not speak its protocol');
+      giveUp('a protocol error');
     }
   }
 
@@ -142,7 +141,7 @@ export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, pat
 function refusal(content: Uint8Array): RpcRefused {
   const reader = createXdrReader(content);
   const code = reader.word();
-  // Skips the part of libvirt that the error is from.
+  // Skip the error domain.
   reader.word();
-  return new RpcRefused(code, reader.optional() ?? 'libvirt gives no reason');
+  return new RpcRefused(code, reader.optional() ?? 'libvirt gave no reason');
 }

@@ -1,10 +1,10 @@
-/** Puts virsh's errors into words for people, and reads facts that only its messages tell (LC_ALL=C). */
+/** Translates virsh errors into readable messages, and detects conditions that only its text reveals (LC_ALL=C). */
 
 import { REFUSAL, type Refusal } from './refusal.ts';
 
 const LONGEST = 300;
 
-/** Last error in the output: the cause comes after what it was about. */
+/** Returns the last error line, because virsh prints the cause after the context. */
 export function lastError(stderr: string): string {
   const lines = stderr
     .split('\n')
@@ -15,81 +15,88 @@ export function lastError(stderr: string): string {
 }
 
 /**
- * Whether the libvirt that was asked did not answer, or went away meanwhile. Messages that only speak of a lost or
- * refused connection ("Cannot recv data", "End of file") are about the libvirt of a migration's target.
+ * Whether the queried libvirt was unreachable or disconnected during the call. Other connection errors ("Cannot recv
+ * data", "End of file") refer to the target of a migration.
  */
 export function isSilence(stderr: string): boolean {
   return /failed to connect to the hypervisor|Disconnected from \S+ due to/.test(stderr);
 }
 
-/** Reasons why a migration does not begin or end well: the first match wins. `$1` is what the parentheses hold. */
-const MIGRATION: readonly (readonly [pattern: RegExp, words: string])[] = [
-  [/operation aborted.*cance(?:l|ll)ed|migration was cance(?:l|ll)ed/, 'it was cancelled'],
+/** Explanations for failed migrations. The first match wins, and `$1` refers to a capture group. */
+const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = [
+  [/operation aborted.*cance(?:l|ll)ed|migration was cance(?:l|ll)ed/, 'the migration was canceled'],
   [
     /Unsafe migration: (.*)/,
-    'libvirt calls it unsafe: $1. If all nodes share the disks, migrate_unsafe="yes" allows it',
+    'libvirt considers the migration unsafe: $1. If all nodes share the disks, set migrate_unsafe="yes"',
   ],
   [
     /already exists with uuid (\S+)/,
-    'the target knows another guest of that name, with uuid $1: undefine it there, or give it the same uuid',
+    'the target has a different guest with the same name (UUID $1). Undefine it there, or give it the same UUID',
   ],
-  [/already active/, 'the target has a guest of that name: the copy of an earlier migration, or another one'],
-  [/another migration job is already running/, 'the guest is being migrated already'],
+  [
+    /already active/,
+    'a guest with this name is already active on the target, possibly a copy from an earlier migration',
+  ],
+  [/another migration job is already running/, 'the guest is already being migrated'],
   [
     /Attempt to migrate guest to the same host (\S*)/,
-    'the target says that it is this host ($1): their libvirts need different host_uuid',
+    'the target reports the same identity as this host ($1). Give libvirt a different host_uuid on each host',
   ],
-  [/Host key verification failed/, "ssh does not know the target's host key: connect once as root"],
-  [/Permission denied(?:, please| \()/, "ssh to the target is refused: root's key must be accepted there"],
-  [/ssh: connect to host (\S+) port (\d+): ([^:\n]*)/, 'ssh does not reach the target ($1, port $2): $3'],
-  [/ssh: Could not resolve hostname ([^:]+)/, "the target's address $1 can't be resolved"],
-  [/unable to connect to server at '([^']+)': (.*)/, 'nobody answers on the target at $1: $2'],
-  [/Unable to resolve address '([^']+)'/, "the target's address $1 can't be resolved"],
-  [/Failed to connect to remote libvirt URI (\S+?):? (.*)/, 'libvirt on the target ($1) does not answer: $2'],
+  [/Host key verification failed/, "ssh cannot verify the target's host key; connect to it once as root"],
+  [/Permission denied(?:, please| \()/, "the target refused the ssh login; authorize root's key there"],
+  [/ssh: connect to host (\S+) port (\d+): ([^:\n]*)/, 'ssh cannot reach the target ($1, port $2): $3'],
+  [/ssh: Could not resolve hostname ([^:]+)/, "cannot resolve the target's address $1"],
+  [/unable to connect to server at '([^']+)': (.*)/, 'cannot connect to the target at $1: $2'],
+  [/Unable to resolve address '([^']+)'/, "cannot resolve the target's address $1"],
+  [
+    /Failed to connect to remote libvirt URI (\S+?):? (.*)/,
+    'libvirt on the target ($1) does not respond: $2',
+  ],
   [
     /client socket is closed|keepalive timeout|End of file while reading|Connection reset by peer/,
     'the connection to the target was lost',
   ],
-  [/No route to host|Network is unreachable|Connection timed out/, 'the target is not reached'],
-  [/Cannot access storage file '([^']+)'(.*)/, 'the target lacks the disk $1$2'],
-  [/Could not open '([^']+)': (.*)/, 'the target can not open $1: $2'],
+  [/No route to host|Network is unreachable|Connection timed out/, 'the target is unreachable'],
+  [/Cannot access storage file '([^']+)'(.*)/, 'the target cannot access the disk $1$2'],
+  [/Could not open '([^']+)': (.*)/, 'the target cannot open $1: $2'],
   [
     /Cannot get interface MTU on '([^']+)'|Unable to (?:get index for|add) (?:interface|bridge) (\S+)/,
-    'the target lacks the bridge $1$2',
+    'bridge $1$2 does not exist on the target',
   ],
-  [/no network with matching name '([^']+)'/, 'the target lacks the network $1'],
-  [/network '([^']+)' is not active/, 'the network $1 is not active on the target'],
-  [/[Cc]annot (?:allocate|set up guest) memory/, 'the target has too little memory'],
+  [/no network with matching name '([^']+)'/, 'network $1 does not exist on the target'],
+  [/network '([^']+)' is not active/, 'network $1 is not active on the target'],
+  [/[Cc]annot (?:allocate|set up guest) memory/, 'the target does not have enough memory'],
   [
     /guest CPU doesn't match|CPU is incompatible|[Gg]uest and host CPU are not compatible|missing features: (.*)/,
-    "the target's processor lacks what the guest uses $1",
+    "the target's CPU lacks required features $1",
   ],
-  [/Unable to find an unused port/, 'no port of the migration range is free on the target'],
-  [/domain is not running|failed to get domain|Domain not found/, 'the guest does not run here'],
+  [/Unable to find an unused port/, 'the target has no free port in the migration range'],
+  [/domain is not running|failed to get domain|Domain not found/, 'the guest is not running on this node'],
 ];
 
-/** Whether the target's libvirt was not reached, so that nothing began. False in other languages: ask the target. */
+/** Whether the target was unreachable, so the migration never began. Localized messages are not recognized. */
 export function isUnreached(stderr: string): boolean {
   return /unable to connect to server at|Unable to resolve address|Failed to connect to remote libvirt|Host key verification|Permission denied(?:, please| \()|Cannot recv data: ssh: |No route to host/i.test(
     stderr,
   );
 }
 
-/** Reasons by libvirt's number, where its messages are not English. */
+/** Explanations by error code, for localized messages. */
 const BY_NUMBER: Readonly<Record<number, string>> = {
-  [REFUSAL.aborted]: 'it was cancelled',
-  [REFUSAL.unsafe]: 'libvirt calls it unsafe. If all nodes share the disks, migrate_unsafe="yes" allows it',
-  [REFUSAL.otherCpu]: "the target's processor lacks what the guest uses",
+  [REFUSAL.aborted]: 'the migration was canceled',
+  [REFUSAL.unsafe]:
+    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes"',
+  [REFUSAL.otherCpu]: "the target's CPU lacks required features",
 };
 
-/** Why a migration failed, in one line for people. */
+/** Explains a failed migration in one line. */
 export function migrationText({ code, stderr }: Refusal): string {
-  for (const [pattern, words] of MIGRATION) {
+  for (const [pattern, template] of MIGRATION) {
     const match = pattern.exec(stderr);
     if (match === null) continue;
-    return words.replaceAll(/\$(\d)/g, (_all, group: string) => match[Number(group)] ?? '').trim();
+    return template.replaceAll(/\$(\d)/g, (_all, group: string) => match[Number(group)] ?? '').trim();
   }
   const known = code === undefined ? undefined : BY_NUMBER[code];
   const last = lastError(stderr);
-  return known === undefined ? last || 'virsh gives no reason' : `${known} (${last})`;
+  return known === undefined ? last || 'virsh gave no reason' : `${known} (${last})`;
 }

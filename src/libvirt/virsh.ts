@@ -1,4 +1,4 @@
-/** Calls libvirt with virsh's arguments, each call with a deadline, and tells a refusal from no answer. */
+/** Calls libvirt with virsh arguments and a timeout, and distinguishes an error reply from no response. */
 import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { askDaemon, type DaemonOutcome } from './daemon-socket.ts';
 import { type Reading, readingOf } from './readings.ts';
@@ -7,9 +7,9 @@ import { isSilence, lastError } from './virsh-errors.ts';
 
 export type Answer =
   | ({ readonly kind: 'done'; readonly stdout: string } & Reading)
-  /** libvirt answered, and refused; `words`: its last line, for people. */
+  /** libvirt returned an error. `words` is its last line. */
   | ({ readonly kind: 'refused'; readonly words: string } & Refusal)
-  /** libvirt did not answer. `missing`: there is no virsh. `late`: the call was made, and may still have its effect. */
+  /** libvirt did not respond. `missing` means virsh is not installed. With `late`, the call may still take effect. */
   | { readonly kind: 'silent'; readonly words: string; readonly missing: boolean; readonly late: boolean };
 
 export interface VirshPorts {
@@ -25,24 +25,24 @@ export interface Caller {
   readonly started?: (process: ProcessId) => void;
 }
 
-/** Deadline of one question to libvirt: hosts under load have taken seconds. */
+/** Timeout for one query. libvirt has taken several seconds to respond on loaded hosts. */
 export const QUERY_MS: Millis = 10_000;
 
-/** LC_ALL: virsh's words are read in English; libvirt's are in its host's language. HOME has the keys for qemu+ssh. */
+/** LC_ALL makes virsh's own messages English, but not the daemon's. HOME locates the keys for qemu+ssh. */
 export const VIRSH_ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LC_ALL: 'C',
   HOME: '/root',
 };
 
-/** Calls one libvirt, always the same. `input`: for an argument /dev/stdin. Never rejects. */
+/** Calls a fixed libvirt connection. `input` is sent to /dev/stdin. Never rejects. */
 export type Virsh = (args: readonly string[], input?: string) => Promise<Answer>;
 
 export function virshAt(ports: VirshPorts, uri: string, timeout: Millis = QUERY_MS): Virsh {
   return (args, input) => callVirsh({ ports }, uri, args, timeout, undefined, input);
 }
 
-/** `input`: as for {@link Virsh}. Never rejects. */
+/** See {@link Virsh} for `input`. Never rejects. */
 export async function callVirsh(
   { ports, cancel: own, started }: Caller,
   uri: string,
@@ -51,14 +51,14 @@ export async function callVirsh(
   cancel: AbortSignal | undefined = own,
   input?: string,
 ): Promise<Answer> {
-  if (timeout <= 0) return silent('there is no time left to ask libvirt', { late: true });
+  if (timeout <= 0) return silent('timed out before libvirt could be called', { late: true });
   const end = ports.clock.now() + timeout;
-  const told = await askDaemon(ports, uri, args, timeout, cancel, input);
-  if (told !== undefined) return answerOf(args, told, timeout);
+  const direct = await askDaemon(ports, uri, args, timeout, cancel, input);
+  if (direct !== undefined) return answerOf(args, direct, timeout);
   const words = ['--quiet', '--connect', uri, ...args];
   const outcome = await ports.commands.run(
     {
-      // virsh opens /dev/stdin, which it can't where standard input is no pipe.
+      // virsh can open /dev/stdin only if standard input is a pipe.
       ...(input === undefined
         ? { file: 'virsh', args: words }
         : { file: 'sh', args: ['-c', 'cat | virsh "$@"', 'virsh', ...words], input }),
@@ -71,7 +71,7 @@ export async function callVirsh(
   return answerOf(args, outcome, timeout);
 }
 
-/** virsh exits with 0 or 1 and nothing else (facts of 9.0), so only its messages tell what went wrong. */
+/** virsh 9.0 exits only with 0 or 1, so errors must be classified by their messages. */
 function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Millis): Answer {
   switch (outcome.kind) {
     case 'exited': {
@@ -79,15 +79,16 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
       if (code === 0) return { kind: 'done', stdout, ...(reading ?? readingOf(verb, stdout)) };
       // A comparison that finds a difference fails without an error.
       const words = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
-      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not answer: ${words}`);
+      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${words}`);
       return { kind: 'refused', code: refusal, stderr, words };
     }
     case 'signalled':
       return silent(`virsh was killed by ${outcome.signal}`, { late: true });
     case 'timed-out':
+      // Released daemons match this wording in replies from their peers (see isLibvirtTimeout in conditions/legacy.ts).
       return silent(`libvirt does not answer (within ${Math.round(timeout / 100) / 10} s)`, { late: true });
     case 'cancelled':
-      return silent('cancelled', { late: true });
+      return silent('canceled', { late: true });
     case 'not-started':
       return silent(outcome.reason, { missing: outcome.missing === true });
   }

@@ -1,8 +1,8 @@
-/** The part of XDR (RFC 4506) that libvirt's protocol uses: big-endian words of four bytes, texts padded to words. */
+/** The subset of XDR (RFC 4506) that libvirt uses: four-byte big-endian words, and strings padded to whole words. */
 
 const WORD = 4;
 
-/** Signed and unsigned are written alike. */
+/** Signed and unsigned values have the same encoding. */
 export function word(value: number): Uint8Array {
   const bytes = Buffer.alloc(WORD);
   bytes.writeInt32BE(Math.trunc(value) | 0);
@@ -17,22 +17,22 @@ export function hyper(value: number): Uint8Array {
 
 export function text(value: string): Uint8Array {
   const bytes = Buffer.from(value);
-  return joined(word(bytes.length), bytes, Buffer.alloc(filling(bytes.length)));
+  return joined(word(bytes.length), bytes, Buffer.alloc(padding(bytes.length)));
 }
 
 export function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(parts);
 }
 
-/** Reads from the front. All of it throws RangeError where the bytes end too early. */
+/** Reads sequentially. Every method throws RangeError if the data is truncated. */
 export interface XdrReader {
   word(): number;
-  /** Sizes beyond 2^53 lose their last digits. */
+  /** Values above 2^53 lose precision. */
   hyper(): number;
   text(): string;
-  /** A text that may be missing. */
+  /** An optional string. */
   optional(): string | undefined;
-  /** A value with its name, as libvirt lists statistics. Numbers for truth values, too. */
+  /** A typed parameter, as used in libvirt statistics. Booleans are returned as numbers. */
   parameter(): readonly [name: string, value: number | string];
 }
 
@@ -41,7 +41,7 @@ export function createXdrReader(bytes: Uint8Array): XdrReader {
   let at = 0;
 
   function take(length: number): Buffer {
-    if (length < 0 || at + length > all.length) throw new RangeError('the message ends too early');
+    if (length < 0 || at + length > all.length) throw new RangeError('the message is truncated');
     at += length;
     return all.subarray(at - length, at);
   }
@@ -52,7 +52,7 @@ export function createXdrReader(bytes: Uint8Array): XdrReader {
     text() {
       const length = reader.word();
       const value = take(length).toString();
-      take(filling(length));
+      take(padding(length));
       return value;
     },
     optional: () => (reader.word() === 0 ? undefined : reader.text()),
@@ -91,6 +91,6 @@ export function sizeParameter(name: string, value: number): Uint8Array {
   return joined(text(name), word(4), hyper(value));
 }
 
-function filling(length: number): number {
+function padding(length: number): number {
   return (WORD - (length % WORD)) % WORD;
 }

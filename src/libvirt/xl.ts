@@ -1,4 +1,4 @@
-/** Asks Xen itself, by `xl`, what libvirt does not tell: how much memory it has, and which guests live. */
+/** Queries Xen with `xl` for information that libvirt does not provide: its memory and its live domains. */
 import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
@@ -13,19 +13,19 @@ export function runXl(commands: Ports, ...args: readonly string[]): Promise<Comm
 export interface XenMemory {
   /** Memory of the machine. */
   readonly totalKiB: number;
-  /** Memory that nobody has. Undefined where libvirt takes memory from the host itself when a guest needs it. */
+  /** Unallocated memory. Undefined if libvirt balloons dom0 down to make room for guests. */
   readonly freeKiB: number | undefined;
 }
 
-/** Undefined when Xen does not answer. Never rejects. */
+/** Returns undefined if Xen does not respond. Never rejects. */
 export async function xenMemory(commands: Ports): Promise<XenMemory | undefined> {
   const outcome = await runXl(commands, 'info');
   return outcome.kind === 'exited' && outcome.code === 0 ? parseXenMemory(outcome.stdout) : undefined;
 }
 
 /**
- * Reads `free_memory : 498` and the like, in MiB. By the same rule as libvirt, the host gives memory away unless Xen
- * was started with dom0_mem.
+ * Parses lines such as `free_memory : 498`, in MiB. Like libvirt, this assumes that dom0 gives up memory unless Xen was
+ * booted with dom0_mem.
  */
 export function parseXenMemory(text: string): XenMemory | undefined {
   const values = new Map(
@@ -38,10 +38,10 @@ export function parseXenMemory(text: string): XenMemory | undefined {
   return { totalKiB, freeKiB: isFixed ? freeKiB : undefined };
 }
 
-/** `halted`: its processors do not run, and will not again. */
+/** `halted` means that the domain's CPUs have stopped permanently. */
 export type XenDomain = 'absent' | 'runs' | 'paused' | 'halted';
 
-/** What Xen has of a guest; undefined when it does not answer. `missing`: there is no xl. Never rejects. */
+/** Returns the guest's state in Xen, `missing` if xl is not installed, or undefined if it fails. Never rejects. */
 export async function xenDomain(commands: Ports, name: string): Promise<XenDomain | 'missing' | undefined> {
   const outcome = await runXl(commands, 'list');
   if (outcome.kind === 'not-started') return 'missing';
@@ -50,8 +50,8 @@ export async function xenDomain(commands: Ports, name: string): Promise<XenDomai
 }
 
 /**
- * Reads the table of `xl list`: `web0   3   128   1   -b----   4.6`. Its letters: running, blocked, paused, shut down,
- * crashed, dying. What is dying has left its disks, and loses its name.
+ * Parses rows of `xl list`, such as `web0   3   128   1   -b----   4.6`. The flags are running, blocked, paused, shut
+ * down, crashed and dying. A dying domain has released its disks and loses its name, so it is omitted.
  */
 export function parseXenDomains(text: string): ReadonlyMap<string, XenDomain> {
   const row = /^(\S.*?)\s+\d+\s+\d+\s+\d+\s+[r-][b-]([p-])([s-])([c-])([d-])\s+[\d.]+$/;

@@ -1,4 +1,4 @@
-/** XML of libvirt as a plain tree with text. cluster.xml is read elsewhere (src/config/xml/parse.ts), with places. */
+/** Parses libvirt XML into a plain tree. cluster.xml has its own parser, with positions (src/config/xml/parse.ts). */
 import { SaxesParser } from 'saxes';
 
 export interface XmlNode {

@@ -1,16 +1,16 @@
-/** Asks this host by running small programs: each has a deadline, and one that hangs holds up nothing else. */
+/** Queries this host by running small programs. Each has a timeout, and a hung one blocks nothing else. */
 import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 
 export interface AskPorts {
   readonly commands: Pick<Commands, 'run'>;
 }
 
-/** Deadline for an answer. Without one nothing is reported about the question. */
+/** Timeout for each program. A check that times out normally reports nothing. */
 export const ANSWER_WITHIN: Millis = 3_000;
 const AS_ROOT = '[ "$(id -u)" = 0 ] && exec "$@"';
 const ENVIRONMENT = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
-/** The program's output; undefined where it fails, hangs or is missing. Never rejects. */
+/** Returns the program's output, or undefined if it fails, hangs or is missing. Never rejects. */
 export async function ask(
   ports: AskPorts,
   file: string,
@@ -20,7 +20,7 @@ export async function ask(
   return typeof answer === 'string' ? answer : undefined;
 }
 
-/** As `ask`, but tells a program that hangs from one that fails. */
+/** Like `ask`, but distinguishes a timeout from a failure. */
 export async function answerOf(
   ports: AskPorts,
   file: string,
@@ -31,7 +31,7 @@ export async function answerOf(
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
 }
 
-/** As `ask`, for root alone: any other user might see less than there is, and gets undefined. */
+/** Like `ask`, but returns undefined unless run as root, because other users may get incomplete output. */
 export function askAsRoot(
   ports: AskPorts,
   file: string,
@@ -40,7 +40,7 @@ export function askAsRoot(
   return ask(ports, 'sh', ['-c', AS_ROOT, 'sh', file, ...args]);
 }
 
-/** As `askAsRoot`, but also with what a program says that fails; undefined where it gave no answer. */
+/** Like `askAsRoot`, but also returns the outcome of a failed program. Undefined if the program did not finish. */
 export async function tellAsRoot(
   ports: AskPorts,
   file: string,
@@ -51,7 +51,7 @@ export async function tellAsRoot(
   return outcome.kind === 'exited' && !isRefusal ? outcome : undefined;
 }
 
-/** As `ask`, but also with the output of a program that failed or was ended. */
+/** Like `ask`, but also returns the partial output of a program that failed or was killed. */
 export async function askForParts(ports: AskPorts, file: string, args: readonly string[]): Promise<string> {
   const outcome = await run(ports, file, args);
   return outcome.kind === 'not-started' ? '' : outcome.stdout;

@@ -1,7 +1,7 @@
 /**
- * Checks a host against a cluster.xml: for programs, units and devices that it lacks, services' addresses that are its
- * own, and fence agents that do not understand the file. Starts and changes nothing. `picket check` and the daemons of
- * other nodes both ask this way.
+ * Checks a host against a cluster.xml. It finds missing programs, units and devices, service addresses that belong to
+ * the host, and fence agents that reject their configuration. It has no side effects. Both `picket check` and requests
+ * from other nodes use it.
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
@@ -20,13 +20,13 @@ export interface HostCheckDeps {
   readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
   readonly agents: AgentRegistry;
   readonly runFolder: string;
-  /** Services that may run here now: their addresses are not asked about again. */
+  /** Services that may already be running here. Their addresses are not checked again. */
   readonly before?: readonly ServiceConfig[];
   /** See Operation.unnoted. */
   readonly unnoted?: (service: string) => boolean;
 }
 
-/** Never rejects, and returns after `within` at the latest, with what is known by then. */
+/** Returns after `within` at the latest, with the problems found so far. Never rejects. */
 export async function checkHost(
   questions: HostQuestions,
   deps: HostCheckDeps,
@@ -35,14 +35,14 @@ export async function checkHost(
   const problems = createProblems(questions.file);
   const over = new AbortController();
   const all = Promise.allSettled([
-    askFenceAgents(questions, deps, problems),
-    askAboutAddresses(questions, deps, problems),
-    look(questions, deps, problems),
+    checkFenceAgents(questions, deps, problems),
+    checkAddresses(questions, deps, problems),
+    checkRequirements(questions, deps, problems),
   ]);
   await Promise.race([all, pause(deps.ports.clock, within, over.signal)]);
   over.abort();
   const { redactKnown } = createRedactor(questions.secrets);
-  // Sorted and cut first: each text is searched for secrets.
+  // The list is truncated first, because every remaining text must be searched for secrets.
   return firstProblems(sortProblems(problems.list)).map((problem) => ({
     ...withArea(problem),
     path: redactKnown(problem.path),
@@ -57,8 +57,8 @@ export function withArea(problem: ConfigProblem): ConfigProblem {
   return { area: 'cluster.xml', ...problem };
 }
 
-/** Checks the fence agents. Contacts no device. */
-async function askFenceAgents(
+/** Checks the fence agents without contacting any device. */
+async function checkFenceAgents(
   { uses }: HostQuestions,
   { ports: { commands, clock, files } }: HostCheckDeps,
   problems: Problems,
@@ -67,14 +67,14 @@ async function askFenceAgents(
     try {
       return (await files.stat(path)) !== undefined;
     } catch {
-      // A path that can't be looked at from here is no reason to call it missing.
+      // An inaccessible path is not necessarily missing.
       return true;
     }
   };
   await checkAgents(uses, { commands, clock, log: NO_LOG, exists }, problems);
 }
 
-async function askAboutAddresses(
+async function checkAddresses(
   { node, cluster, services, addresses }: HostQuestions,
   { ports, agents, runFolder, before = [], unnoted }: HostCheckDeps,
   problems: Problems,
@@ -98,7 +98,11 @@ async function askAboutAddresses(
 /** Kinds of requirements and types of resources that belong to the storage area. */
 const STORAGE = ['drbd', 'lockspace', 'group', 'gfs2', 'lvm'];
 
-async function look(questions: HostQuestions, { ports }: HostCheckDeps, problems: Problems): Promise<void> {
+async function checkRequirements(
+  questions: HostQuestions,
+  { ports }: HostCheckDeps,
+  problems: Problems,
+): Promise<void> {
   for (const finding of await lookForThings(ports, questions.wanted)) {
     const { wanted, severity = 'warning', message, hint, ...details } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));

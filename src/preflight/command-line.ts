@@ -1,18 +1,18 @@
-/** Finds the program that a shell command line runs first. Pure. */
+/** Finds the first program that a shell command line runs. */
 
-/** Text that may stand before the program: variables, and `exec`. */
+/** Variable assignments and `exec` may precede the program. */
 const BEFORE = /^(?:[A-Za-z_]\w*=[^\s"'`$\\]*|exec)\s+/;
-/** A word that the shell takes as it is. */
+/** A word that the shell does not expand. */
 const PLAIN = /^[\w./@%+:,-]+(?=[\s;&|<>]|$)/;
 
 /**
- * The name or path of the program; undefined where only the shell can tell, and for a relative path without `folder`. A
- * plain name may be one of the shell's own commands.
+ * Returns the name or path of the program, which may be a shell builtin. Returns undefined if it depends on shell
+ * expansion, or if it is a relative path and no working directory is given.
  */
-export function firstProgram(line: string, folder?: string): string | undefined {
+export function firstProgram(line: string, directory?: string): string | undefined {
   let rest = line.trim();
   while (BEFORE.test(rest)) rest = rest.replace(BEFORE, '');
   const [word] = PLAIN.exec(rest) ?? [];
   if (word === undefined || word.startsWith('/') || !word.includes('/')) return word;
-  return folder?.startsWith('/') === true ? `${folder.replace(/\/+$/, '')}/${word}` : undefined;
+  return directory?.startsWith('/') === true ? `${directory.replace(/\/+$/, '')}/${word}` : undefined;
 }

@@ -1,17 +1,17 @@
-/** What a host knows of itself, for `picket doctor`. It travels as JSON between versions: fields are only added. */
+/** Facts about a host for `picket doctor`. They are sent as JSON between versions, so fields may only be added. */
 import type { Area } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface HostFacts {
-  /** The unit of picketd; absent where systemd does not know it, or does not tell. */
+  /** picketd's systemd unit; absent if it is not loaded or systemd does not respond. */
   readonly unit?: UnitFacts;
-  /** Absent where the host does not tell. */
+  /** Absent if the host does not report its clock state. */
   readonly clock?: ClockFacts;
-  /** The file system with Picket's state; absent where it can't be told. */
+  /** The file system that holds Picket's state; absent if unknown. */
   readonly disk?: DiskFacts;
-  /** The longest write of the last hour below Picket's state folder; absent where nobody measures. */
+  /** The slowest write to the state directory in the last hour; absent if it is not measured. */
   readonly slowest?: SlowWrite;
-  /** What did not answer in time, in words. */
+  /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
   /** The area of each entry in `silent`; absent if there are none, and from released versions. */
   readonly silentAreas?: readonly Area[];
@@ -24,27 +24,27 @@ export interface SlowWrite {
 }
 
 export interface UnitFacts {
-  /** systemd's word: active, activating, failed, inactive ... */
+  /** The unit's ActiveState, such as active, activating, failed or inactive. */
   readonly state: string;
   /** Whether systemd starts the unit when the host boots. */
   readonly atBoot: boolean;
-  /** How often systemd has started it again by itself, as it had ended with an error. */
+  /** Number of automatic restarts after a failure. */
   readonly restarts: number;
-  /** Since when it is in that state, wall-clock ms; null when systemd does not say. */
+  /** Wall-clock time of the last state change in ms; null if systemd does not report it. */
   readonly since: Millis | null;
 }
 
 export interface ClockFacts {
-  /** The kernel says that something keeps the clock right. */
+  /** The kernel reports the clock as synchronized. */
   readonly synchronised: boolean;
-  /** Unit that is to do so; empty when none runs. */
+  /** The active time synchronization unit; empty if there is none. */
   readonly by: string;
-  /** Command line that gets it done here. */
+  /** The command that synchronizes the clock on this host. */
   readonly mend: readonly string[];
 }
 
 export interface DiskFacts {
-  /** The folder that was looked at, and where its file system is mounted. */
+  /** The directory that was checked. `mount` is the mount point of its file system. */
   readonly path: string;
   readonly mount: string;
   readonly readOnly: boolean;

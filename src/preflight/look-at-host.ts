@@ -1,4 +1,4 @@
-/** Looks at this host for `picket doctor`: picketd's unit, the clock, the disk. Changes nothing, and never hangs. */
+/** Inspects picketd's unit, the clock and the disk for `picket doctor`. Has no side effects and never hangs. */
 import type { Area } from '#src/conditions/types.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
@@ -11,8 +11,8 @@ export interface LookPorts extends AskPorts {
 }
 
 export const UNIT = 'picket.service';
-/** Whoever keeps a clock, and the command that has it set at once. */
-const TIME_KEEPERS: readonly (readonly [unit: string, mend: readonly string[]])[] = [
+/** Time synchronization units, each with the command that corrects the clock immediately. */
+const TIME_KEEPERS: readonly (readonly [unit: string, fix: readonly string[]])[] = [
   ['chrony.service', ['chronyc', 'makestep']],
   ['chronyd.service', ['chronyc', 'makestep']],
   ['ntpsec.service', ['systemctl', 'restart', 'ntpsec']],
@@ -21,17 +21,17 @@ const TIME_KEEPERS: readonly (readonly [unit: string, mend: readonly string[]])[
   ['systemd-timesyncd.service', ['systemctl', 'restart', 'systemd-timesyncd']],
 ];
 
-/** `state`: the folder of what must survive a reboot. Never rejects. */
+/** `state` is the persistent state directory. Never rejects. */
 export async function lookAtHost(ports: LookPorts, state: string): Promise<HostFacts> {
   const silent: string[] = [];
   const silentAreas: Area[] = [];
-  /** The program's output; undefined when it fails. One that does not answer is named. */
+  /** Returns the program's output, or undefined if it fails. A timeout is recorded in `silent`. */
   const askFor =
     (area: Area) =>
-    async (who: string, file: string, ...args: readonly string[]): Promise<string | undefined> => {
+    async (subject: string, file: string, ...args: readonly string[]): Promise<string | undefined> => {
       const answer = await answerOf(ports, file, args);
       if (typeof answer !== 'object') return answer;
-      silent.push(`${who} did not answer within ${answer.within / 1_000} s`);
+      silent.push(`${subject} did not respond within ${answer.within / 1_000} s`);
       silentAreas.push(area);
       return undefined;
     };
@@ -49,36 +49,37 @@ export async function lookAtHost(ports: LookPorts, state: string): Promise<HostF
   };
 }
 
-type Ask = (who: string, file: string, ...args: readonly string[]) => Promise<string | undefined>;
+type Ask = (subject: string, file: string, ...args: readonly string[]) => Promise<string | undefined>;
 
 async function unitHere({ clock, files }: LookPorts, ask: Ask): Promise<UnitFacts | undefined> {
   const properties = 'LoadState,ActiveState,UnitFileState,NRestarts,StateChangeTimestampMonotonic';
-  const told = propertiesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
-  if (told['LoadState'] !== 'loaded') return undefined;
+  const output = propertiesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
+  if (output['LoadState'] !== 'loaded') return undefined;
   const uptime = await files.read('/proc/uptime').catch(() => undefined);
   const upFor: Millis = Number.parseFloat(new TextDecoder().decode(uptime)) * 1_000;
-  const changed: Millis = Number(told['StateChangeTimestampMonotonic']) / 1_000;
+  const changed: Millis = Number(output['StateChangeTimestampMonotonic']) / 1_000;
   const since = Math.round(clock.wall() - upFor + changed);
   return {
-    state: told['ActiveState'] ?? '',
-    atBoot: isEnabled(told),
-    restarts: Number(told['NRestarts'] ?? 0) || 0,
+    state: output['ActiveState'] ?? '',
+    atBoot: isEnabled(output),
+    restarts: Number(output['NRestarts'] ?? 0) || 0,
     since: changed > 0 && Number.isFinite(since) ? since : null,
   };
 }
 
 async function clockHere(ports: LookPorts, ask: Ask): Promise<ClockFacts | undefined> {
-  const told = propertiesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
-  if (told['NTPSynchronized'] === undefined) return undefined;
+  const output = propertiesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
+  if (output['NTPSynchronized'] === undefined) return undefined;
   const states = await unitStates(
     ports,
     TIME_KEEPERS.map(([unit]) => unit),
   );
   const [by = '', mend] = TIME_KEEPERS.find(([unit]) => isActive(states?.get(unit))) ?? [];
   return {
-    synchronised: told['NTPSynchronized'] === 'yes',
+    synchronised: output['NTPSynchronized'] === 'yes',
     by,
-    mend: mend ?? (told['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports)),
+    mend:
+      mend ?? (output['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports)),
   };
 }
 
@@ -89,10 +90,10 @@ async function installation({ files }: LookPorts): Promise<readonly string[]> {
 
 async function diskHere(path: string, ask: Ask): Promise<DiskFacts | undefined> {
   const columns = 'AVAIL,SIZE,OPTIONS,TARGET';
-  const told = await ask(`the disk under ${path}`, 'findmnt', '-nrbo', columns, '--target', path);
-  const [free, size, options = '', mount] = (told ?? '').trim().split('\n').at(-1)?.split(' ') ?? [];
+  const output = await ask(`the disk under ${path}`, 'findmnt', '-nrbo', columns, '--target', path);
+  const [free, size, options = '', mount] = (output ?? '').trim().split('\n').at(-1)?.split(' ') ?? [];
   if (mount === undefined || !/^\d+$/.test(free ?? '')) return undefined;
-  // findmnt writes a blank in a path as \x20.
+  // findmnt escapes a space in a path as \x20.
   const at = mount.replaceAll(/\\x([\da-f]{2})/gi, (_, code: string) =>
     String.fromCodePoint(Number(`0x${code}`)),
   );

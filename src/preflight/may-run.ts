@@ -1,4 +1,4 @@
-/** Which nodes a service may run on, by cluster.xml alone. Pure. */
+/** Determines from cluster.xml alone which nodes may run a service. */
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 
 export function mayRunOn(service: ServiceConfig, { domains }: ClusterConfig, node: number): boolean {

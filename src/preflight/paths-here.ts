@@ -1,24 +1,24 @@
 /**
- * Looks at paths by a shell that has a process for each folder: a dead NFS server holds up whoever looks at its files,
- * and a few looks would hold up all reading and writing of the daemon itself.
+ * Checks paths with a shell script that forks one process per directory. A dead NFS server blocks any process that
+ * accesses its files, and a few such calls in the daemon would block all of its own file I/O.
  */
 import { nearest } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askForParts } from './ask-host.ts';
 
 export interface Sight {
-  /** `unclear`: this user may not see it. */
+  /** `unclear` means that this user has no permission to check the path. */
   readonly is: 'missing' | 'unclear' | 'folder' | 'file' | 'program' | 'other';
   /** Path of a program of that name in PATH. */
   readonly elsewhere?: string;
 }
 
-/** Most names for one shell: so many fit into its arguments. */
-const AT_ONCE = 2_000;
-/** Most processes at a time; folders beyond that share one. */
-const MOST_FOLDERS = 50;
+/** Maximum number of paths per shell, so that they fit in its argument list. */
+const BATCH_SIZE = 2_000;
+/** Maximum number of concurrent processes. Additional directories share them. */
+const MAX_PROCESSES = 50;
 
-/** Prints a line for each path: number, kind, and where else such a program is. An empty argument ends a folder. */
-const LOOK = `
+/** Prints each path's index, its kind, and any alternative location. An empty argument ends a directory's group. */
+const INSPECT_SCRIPT = `
 me=$(id -u)
 find() {
   for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
@@ -58,48 +58,49 @@ while [ $# -gt 0 ]; do
 done
 wait`;
 
-/** Looks at absolute paths, and for programs by name. A path that did not answer in time is absent. Never rejects. */
+/** Checks absolute paths and program names. Paths that time out are omitted from the result. Never rejects. */
 export async function lookAtPaths(
   ports: AskPorts,
   paths: readonly string[],
 ): Promise<ReadonlyMap<string, Sight>> {
   const all = [...new Set(paths)].filter((path) => path !== '' && !path.includes('\0'));
-  const parts = Array.from({ length: Math.ceil(all.length / AT_ONCE) }, (_, index) =>
-    lookAtOnce(ports, all.slice(index * AT_ONCE, (index + 1) * AT_ONCE)),
+  const parts = Array.from({ length: Math.ceil(all.length / BATCH_SIZE) }, (_, index) =>
+    inspectBatch(ports, all.slice(index * BATCH_SIZE, (index + 1) * BATCH_SIZE)),
   );
   return new Map((await Promise.all(parts)).flat());
 }
 
-async function lookAtOnce(
+async function inspectBatch(
   ports: AskPorts,
   paths: readonly string[],
-): Promise<readonly (readonly [path: string, sight: Sight])[]> {
-  const folders = [...Map.groupBy(paths, (path) => path.slice(0, path.lastIndexOf('/') + 1)).values()];
-  const lanes = Map.groupBy(folders.entries(), ([index]) => index % MOST_FOLDERS).values();
-  const asked = [...lanes].flatMap((lane) => [...lane.flatMap(([, folder]) => folder), '']);
-  const told = await askForParts(ports, 'sh', ['-c', LOOK, 'sh', ...asked]);
-  return [...told.matchAll(/^(\d+) (\w+) ?(\/.*)?$/gm)].flatMap(([, number, is, elsewhere]) => {
+): Promise<readonly (readonly [path: string, info: Sight])[]> {
+  const directories = [...Map.groupBy(paths, (path) => path.slice(0, path.lastIndexOf('/') + 1)).values()];
+  const lanes = Map.groupBy(directories.entries(), ([index]) => index % MAX_PROCESSES).values();
+  const asked = [...lanes].flatMap((lane) => [...lane.flatMap(([, directory]) => directory), '']);
+  const output = await askForParts(ports, 'sh', ['-c', INSPECT_SCRIPT, 'sh', ...asked]);
+  return [...output.matchAll(/^(\d+) (\w+) ?(\/.*)?$/gm)].flatMap(([, number, is, elsewhere]) => {
     const path = asked[Number(number)];
-    const sight = { is, ...(elsewhere !== undefined && { elsewhere }) } as Sight;
-    return path === undefined ? [] : [[path, sight] as const];
+    const info = { is, ...(elsewhere !== undefined && { elsewhere }) } as Sight;
+    return path === undefined ? [] : [[path, info] as const];
   });
 }
 
-/** Names in those folders, for guesses; none of a folder that can't be read. Never rejects. */
+/** Lists directories to suggest similar names. An unreadable directory yields no names. Never rejects. */
 export async function listFolders(
   ports: AskPorts,
-  folders: readonly string[],
+  directories: readonly string[],
 ): Promise<ReadonlyMap<string, readonly string[]>> {
-  const few = [...new Set(folders)].slice(0, 20);
+  const few = [...new Set(directories)].slice(0, 20);
   const listed = await Promise.all(
     few.map(
-      async (folder) => [folder, ((await ask(ports, 'ls', ['-1', '--', folder])) ?? '').split('\n')] as const,
+      async (directory) =>
+        [directory, ((await ask(ports, 'ls', ['-1', '--', directory])) ?? '').split('\n')] as const,
     ),
   );
-  return new Map(listed.map(([folder, names]) => [folder, names.filter((name) => name !== '')]));
+  return new Map(listed.map(([directory, names]) => [directory, names.filter((name) => name !== '')]));
 }
 
-/** Suggests the nearest name, at most 100 times: the search shares a thread with the daemon's heartbeats. */
+/** Suggests the nearest name, at most 100 times, because the search shares a thread with the daemon's heartbeats. */
 export function createGuess(): (word: string, names: readonly string[]) => string | undefined {
   let left = 100;
   return (word, names) => (left-- > 0 ? nearest(word, names) : undefined);

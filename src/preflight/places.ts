@@ -1,10 +1,10 @@
-/** Finds the place in the text where a resource, or one of its attributes, is written. */
+/** Finds the position of a resource, or one of its attributes, in cluster.xml. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { primaryOf } from '#src/config/grammar/resource-rules.ts';
 import type { Place } from '#src/config/problems.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 
-/** `id`: of a resource. The first of the attributes that is written counts, else the resource's element. */
+/** Returns the position of the first listed attribute that is present, or else of the resource's element. */
 export type PlaceOf = (id: string, ...attributes: readonly string[]) => Place;
 
 export function resourcePlaces(cluster: XmlElement, agents: AgentRegistry): PlaceOf {

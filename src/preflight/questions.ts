@@ -1,4 +1,4 @@
-/** Collects the questions to ask a host about a cluster.xml. Pure, and returns plain data: it may run in a thread. */
+/** Collects the host checks for a cluster.xml. The result is plain data, so that this can run in a worker thread. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { DeviceUse, FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ConfigProblem, ServiceConfig } from '#src/config/model.ts';
@@ -14,19 +14,19 @@ import type { Wanted } from './wanted.ts';
 import { wantedHere } from './wanted-here.ts';
 
 export interface HostQuestions {
-  /** Names the text in the problems. */
+  /** The file name to use in problem reports. */
   readonly file: string;
   readonly cluster: string;
-  /** Name of this host's node in the file; undefined where it is no node: then only fencing is checked. */
+  /** This host's node name. If the host is not a node, this is undefined and only fencing is checked. */
   readonly node: string | undefined;
   readonly uses: readonly DeviceUse[];
   readonly wanted: readonly Wanted[];
   readonly services: readonly ServiceConfig[];
-  /** Places where the file gives resources their addresses, by the resource's id. */
+  /** Positions of the resources' addresses in the file, by resource ID. */
   readonly addresses: ReadonlyMap<string, Place>;
   /** Problems that do not depend on the host: reported once, not for each host. */
   readonly problems: readonly ConfigProblem[];
-  /** Secrets that no message may hold. */
+  /** Secrets that must not appear in any message. */
   readonly secrets: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export interface ReadText {
   readonly file: string;
   readonly config: ClusterConfig;
   readonly fencePlaces: FencePlaces;
-  /** The text as parsed, where that is at hand. */
+  /** The parsed text, if available. */
   readonly root?: XmlElement | undefined;
 }
 

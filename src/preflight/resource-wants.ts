@@ -1,4 +1,4 @@
-/** Finds what a resource needs of the host that runs it, by its type. Pure. */
+/** Determines the host requirements of a resource from its type. */
 import type { Attributes } from '#src/agents/attributes.ts';
 import { TABLES } from '#src/agents/existing-types.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
@@ -9,7 +9,7 @@ import { XEN_URI } from '#src/libvirt/host-uri.ts';
 import { firstProgram } from './command-line.ts';
 import type { Thing } from './wanted.ts';
 
-/** A thing that a resource needs, and the attributes that may name it, the likeliest first. */
+/** A requirement of a resource, and the attributes that may specify it, the most likely first. */
 export interface ResourceWant {
   readonly thing: Thing;
   readonly attributes: readonly string[];
@@ -37,7 +37,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
     ...path('file', attributes, 'xmlfile'),
     ...guest(attributes, name),
     ...(given(attributes, 'status_program') === '0' ? [] : commandIn(attributes, 'status_program')),
-    // The configuration's own check knows about a hypervisor that is named there.
+    // If the hypervisor is configured explicitly, the configuration check already covers this.
     ...(hypervisorUri(attributes) === undefined ? idleAttributes(attributes, XEN_URI) : []).map(
       ({ name: attribute, why }): ResourceWant => ({
         thing: { kind: 'not-xen', attribute, why },
@@ -47,7 +47,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
   ],
 };
 
-/** Parameters of OCF agents that name something. */
+/** OCF agent parameters that refer to something on the host. */
 const PARAMETERS: Readonly<
   Record<string, Readonly<Record<string, (value: string, all: Attributes) => Thing | undefined>>>
 > = {
@@ -63,7 +63,7 @@ const PARAMETERS: Readonly<
 };
 
 const UNIT = /^[A-Za-z0-9@:_.\\-]+$/;
-const UNIT_ENDING = /\.(?:service|socket|timer|target|path|mount|automount|swap|slice|scope)$/;
+const UNIT_SUFFIX = /\.(?:service|socket|timer|target|path|mount|automount|swap|slice|scope)$/;
 
 export function wantsOf({ type, name, attributes }: ResourceConfig): readonly ResourceWant[] {
   if (type === 'ocf')
@@ -99,7 +99,7 @@ function ofOcf(
   return [{ thing: { kind: 'agent', name: agent }, attributes: ['agent', 'type'] }, ...things];
 }
 
-/** The OCF agent, such as `heartbeat:IPaddr2`; undefined for a name that can't be one, which a start reports. */
+/** Returns the OCF agent, such as `heartbeat:IPaddr2`, or undefined for an invalid name, which a start reports. */
 function agentOf(attributes: Attributes): string | undefined {
   const parts = (given(attributes, 'agent') ?? given(attributes, 'type') ?? '').split(':');
   const names = [parts.at(-2) ?? given(attributes, 'provider') ?? 'heartbeat', parts.at(-1) ?? ''];
@@ -112,7 +112,7 @@ function withoutPrefix(attributes: Attributes): Attributes {
   );
 }
 
-/** The device of a file system. File systems of servers, and names that only mount understands, are left out. */
+/** Returns the device of a file system, except for network file systems and names that only mount can resolve. */
 function blockDevice(value: string, { fstype, options }: Attributes): Thing | undefined {
   if (/^(?:nfs4?|cifs|smb3?|ceph|glusterfs)$/.test(fstype ?? '')) return undefined;
   if (value.startsWith('/dev/')) return { kind: 'device', path: value };
@@ -134,7 +134,7 @@ function path(
 
 function commandIn(attributes: Attributes, name: string): readonly ResourceWant[] {
   const program = firstProgram(attributes[name] ?? '', given(attributes, 'cwd'));
-  // Plain names may be found in a PATH of their own.
+  // A bare program name cannot be checked if the resource sets its own PATH.
   const ownPath = /(?:^|\s)PATH=/.test(`${attributes['env'] ?? ''} ${attributes[name] ?? ''}`);
   if (program === undefined || (ownPath && !program.startsWith('/'))) return [];
   return [{ thing: { kind: 'program', path: program }, attributes: [name] }];
@@ -142,10 +142,10 @@ function commandIn(attributes: Attributes, name: string): readonly ResourceWant[
 
 function unit(name: string, ...attributes: readonly string[]): readonly ResourceWant[] {
   if (!UNIT.test(name)) return [];
-  return [{ thing: { kind: 'unit', name: UNIT_ENDING.test(name) ? name : `${name}.service` }, attributes }];
+  return [{ thing: { kind: 'unit', name: UNIT_SUFFIX.test(name) ? name : `${name}.service` }, attributes }];
 }
 
-/** A guest that libvirt of the host must know: nothing else defines it. */
+/** A guest without a definition file must be defined in libvirt. */
 function guest(attributes: Attributes, name: string): readonly ResourceWant[] {
   const uri = given(attributes, 'hypervisor_uri') ?? 'auto';
   const isDefined = ['xmlfile', 'path'].some((one) => given(attributes, one) !== undefined);

@@ -1,4 +1,4 @@
-/** Finds the wanted things that this host lacks, each with the way out. */
+/** Finds the requirements that this host does not meet, and suggests a remedy for each. */
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { originOf } from '#src/agents/ocf.ts';
 import { suggestion } from '#src/config/suggest.ts';
@@ -15,9 +15,9 @@ const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
 const OCF_AGENTS = '/usr/lib/ocf/resource.d';
 const NO_WATCHDOG =
-  'modprobe ipmi_watchdog makes /dev/watchdog on a host with a BMC, modprobe softdog on one without any; name it in /etc/modules-load.d, too';
+  'create /dev/watchdog with modprobe ipmi_watchdog on a host with a BMC, or else modprobe softdog, and list the module in /etc/modules-load.d';
 
-/** Looks for all of them at once; what does not answer in time has no finding, except for storage. Never rejects. */
+/** Runs all checks concurrently. A check that times out reports nothing, except for storage. Never rejects. */
 export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]): Promise<readonly Finding[]> {
   const found = await Promise.all([
     pathFindings(ports, wanted),
@@ -31,7 +31,7 @@ export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]):
   return [...Map.groupBy(found.flat(), keyOf).values()].flatMap(([first]) => first ?? []);
 }
 
-/** The findings about storage, and a warning where a program gave no answer: "no problems" would be taken for a promise. */
+/** Adds a warning if a storage check timed out, because an empty result would be taken as proof that all is well. */
 async function orUnchecked(
   { commands }: AskPorts,
   all: readonly Wanted[],
@@ -47,13 +47,13 @@ async function orUnchecked(
   const found = await find({ commands: { run } }, all);
   const wanted = all.find((one) => one.kind === kind);
   if (!isLate || wanted === undefined) return found;
-  const message = `not checked in full: a program of this host gave no answer within ${ANSWER_WITHIN / 1_000} s`;
+  const message = `the check is incomplete because a program on this host timed out after ${ANSWER_WITHIN / 1_000} s`;
   return [...found, { wanted, message, hint: 'check again when the host and its disks are less busy' }];
 }
 
 /**
- * Findings with the same key are reported once, at the first place that needs the thing. For OCF agents, and things
- * that the cluster itself needs, that is once in the file.
+ * Findings with the same key are reported once, at the first position that has the requirement. OCF agents and the
+ * cluster's own requirements are reported once per file.
  */
 function keyOf({ wanted, message }: Finding): string {
   const isCommon = wanted.kind === 'agent' || wanted.service === undefined;
@@ -67,24 +67,24 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
   });
   const seen = await lookAtPaths(ports, [...wanted.map(({ path }) => path), INTERFACES, GUESTS, '/dev/disk']);
   const lacking = wanted.filter(({ path }) => seen.get(path)?.is === 'missing');
-  const folders = await listFolders(
+  const directories = await listFolders(
     ports,
-    lacking.map(({ path }) => folderOf(path)),
+    lacking.map(({ path }) => directoryOf(path)),
   );
   const guess = createGuess();
   return wanted.flatMap(({ one, path }) => {
-    const sight = seen.get(path);
-    if (sight === undefined || sight.is === 'unclear') return [];
-    if (sight.is !== 'missing') return unfit(one, path, sight);
-    // Without the folder itself nobody can tell: a container may lack udev, for one.
-    const root = [INTERFACES, GUESTS, '/dev/disk'].find((folder) => path.startsWith(`${folder}/`));
+    const info = seen.get(path);
+    if (info === undefined || info.is === 'unclear') return [];
+    if (info.is !== 'missing') return unfit(one, path, info);
+    // The result is inconclusive if the parent directory is missing, for example in a container without udev.
+    const root = [INTERFACES, GUESTS, '/dev/disk'].find((directory) => path.startsWith(`${directory}/`));
     if (root !== undefined && seen.get(root)?.is !== 'folder') return [];
-    const names = folders.get(folderOf(path)) ?? [];
-    return missing(one, path, sight, { names, near: guess(path.slice(path.lastIndexOf('/') + 1), names) });
+    const names = directories.get(directoryOf(path)) ?? [];
+    return missing(one, path, info, { names, near: guess(path.slice(path.lastIndexOf('/') + 1), names) });
   });
 }
 
-/** The path that exists where a host has the thing; undefined where no path shows it. */
+/** Returns the path whose existence proves that the requirement is met, if there is one. */
 function pathOf(wanted: Wanted): string | undefined {
   switch (wanted.kind) {
     case 'interface':
@@ -107,8 +107,8 @@ function pathOf(wanted: Wanted): string | undefined {
 
 async function missingAddresses(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
   const wanted = all.flatMap((one) => (one.kind === 'address' ? [{ one, ip: one.ip }] : []));
-  const told = wanted.length === 0 ? '' : await ask(ports, 'ip', ['-json', 'address', 'show']);
-  const here = parseInterfaces(told ?? '').flatMap(({ addresses }) => addresses.map(({ ip }) => ip));
+  const output = wanted.length === 0 ? '' : await ask(ports, 'ip', ['-json', 'address', 'show']);
+  const here = parseInterfaces(output ?? '').flatMap(({ addresses }) => addresses.map(({ ip }) => ip));
   if (here.length === 0) return [];
   const others = here.filter((ip) => !/^(?:127\.|::1$|fe80:)/.test(ip));
   return wanted
@@ -117,7 +117,7 @@ async function missingAddresses(ports: AskPorts, all: readonly Wanted[]): Promis
       wanted: one,
       message: `this host does not have the address ${ip}`,
       hint:
-        others.length === 0 ? 'it has none but its own loopback' : `it has ${others.slice(0, 8).join(', ')}`,
+        others.length === 0 ? 'it has only loopback addresses' : `it has ${others.slice(0, 8).join(', ')}`,
     }));
 }
 
@@ -128,18 +128,18 @@ async function idleOnXen(ports: AskPorts, all: readonly Wanted[]): Promise<reado
   return wanted.map((one) => ({
     wanted: one,
     message: `${one.attribute} has no effect on this Xen host: ${one.why}`,
-    hint: 'leave it out',
+    hint: 'remove the attribute',
   }));
 }
 
-/** Reports a path that exists, but is of no use. */
+/** Reports a path that exists but is unusable. */
 function unfit(wanted: Wanted, path: string, { is }: Sight): readonly Finding[] {
   const isProgram = wanted.kind === 'program' || wanted.kind === 'agent';
-  if (isProgram && is === 'folder') return [{ wanted, message: `${path} is a folder, no program` }];
+  if (isProgram && is === 'folder') return [{ wanted, message: `${path} is a directory, not a program` }];
   if (isProgram && is !== 'program')
-    return [{ wanted, message: `${path} may not be executed`, hint: `chmod +x ${path}` }];
+    return [{ wanted, message: `${path} is not executable`, hint: `chmod +x ${path}` }];
   if ((wanted.kind === 'mountpoint' || wanted.kind === 'folder') && is !== 'folder')
-    return [{ wanted, message: `${path} is no folder` }];
+    return [{ wanted, message: `${path} is not a directory` }];
   return [];
 }
 
@@ -149,7 +149,7 @@ function missing(
   { elsewhere }: Sight,
   { names, near }: { readonly names: readonly string[]; readonly near: string | undefined },
 ): readonly Finding[] {
-  const guess = near && `did you mean "${path.startsWith('/') ? `${folderOf(path)}/` : ''}${near}"?`;
+  const guess = near && `did you mean "${path.startsWith('/') ? `${directoryOf(path)}/` : ''}${near}"?`;
   const lacks = (what: string, hint: string | undefined): readonly Finding[] => [
     { wanted, message: `this host has no ${what}`, hint },
   ];
@@ -165,64 +165,67 @@ function missing(
       // The guest's definition may come from another node.
       return near === undefined
         ? []
-        : lacks(`guest "${wanted.name}" in its libvirt`, `did you mean "${near.replace(/\.xml$/, '')}"?`);
+        : lacks(`libvirt guest "${wanted.name}"`, `did you mean "${near.replace(/\.xml$/, '')}"?`);
     case 'agent': {
       const provider = wanted.name.replace(/:.*/, '');
       const hint = near === undefined ? originOf(provider, path) : `did you mean "${near}"?`;
       return lacks(`OCF agent ${wanted.name}`, hint);
     }
     case 'mountpoint':
-      return []; // it is made
+      return []; // The agent creates it.
     case 'device':
       return lacks(
         `device ${path}`,
-        guess ?? (wanted.service === undefined ? NO_WATCHDOG : 'lsblk shows the disks that it has'),
+        guess ?? (wanted.service === undefined ? NO_WATCHDOG : 'list the available disks with lsblk'),
       );
     case 'program':
       return lacks(
         `program ${path}`,
-        elsewhere === undefined ? (guess ?? wayOut(wanted, path)) : `did you mean "${elsewhere}"?`,
+        elsewhere === undefined ? (guess ?? remedy(wanted, path)) : `did you mean "${elsewhere}"?`,
       );
     default:
-      return lacks(`${wanted.kind} ${path}`, guess ?? wayOut(wanted, path));
+      return lacks(
+        `${wanted.kind === 'folder' ? 'directory' : wanted.kind} ${path}`,
+        guess ?? remedy(wanted, path),
+      );
   }
 }
 
-function wayOut({ service, place }: Wanted, path: string): string {
+function remedy({ service, place }: Wanted, path: string): string {
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
-    return `systemd starts most programs of today: <systemd name="${script}"/>, also in place of a script ref="${script}"`;
+    return `most programs now run under systemd; use <systemd name="${script}"/>, also in place of a script ref="${script}"`;
   if (service === undefined)
-    return `${place.path.includes('/notify') ? 'every node needs it: put' : 'put'} it there, or correct the path`;
-  return `put it there, or keep ${service} off this host by a restricted failoverdomain`;
+    return `${place.path.includes('/notify') ? 'install it on every node' : 'install it on this host'}, or correct the path`;
+  return `install it on this host, or keep ${service} off the host with a restricted failoverdomain`;
 }
 
-/** Names are looked up in PATH, and most of its programs are in one folder. */
-function folderOf(path: string): string {
+/** A bare name is looked up in PATH, where most programs are in /usr/bin. */
+function directoryOf(path: string): string {
   if (!path.startsWith('/')) return '/usr/bin';
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
 }
 
-/** Without --nolocking it would wait for locks of shared groups. */
-const LOOK = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
+/** Without --nolocking, vgs would wait for the locks of shared volume groups. */
+const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
 
 /**
- * Whether LVM of this host knows the wanted volume groups, active or not, and whether they have the locks that they need.
- * Foreign and shared groups count as present: this host may activate them. Never rejects.
+ * Checks that the required volume groups exist on this host, active or not, and use the right lock type. Foreign and
+ * shared groups are treated as present, because this host may activate them. Never rejects.
  */
 async function groupFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
   const wanted = all.flatMap((one) => (one.kind === 'group' ? [{ one, name: one.name }] : []));
-  const args = [...LOOK, '-o', 'vg_name,vg_lock_type,vg_lock_args'];
-  const told = wanted.length === 0 ? undefined : await askAsRoot(ports, 'vgs', args);
-  if (told === undefined) return [];
-  const here = readGroups(told);
+  const args = [...VGS_OPTIONS, '-o', 'vg_name,vg_lock_type,vg_lock_args'];
+  const output = wanted.length === 0 ? undefined : await askAsRoot(ports, 'vgs', args);
+  if (output === undefined) return [];
+  const here = readGroups(output);
   const known = here.map(({ name }) => name);
   const missing = wanted
     .filter(({ name }) => !known.includes(name))
     .map(({ one, name }) => ({
       wanted: one,
-      message: `this host sees no volume group "${name}"`,
-      hint: suggestion(name, known) ?? 'vgs does not show it',
+      message: `volume group "${name}" was not found on this host`,
+      hint: suggestion(name, known) ?? 'vgs does not list it',
     }));
   const locked = all.flatMap((one) => {
     const group = one.kind === 'lockspace' ? here.find(({ name }) => name === one.locks.group) : undefined;

@@ -1,4 +1,4 @@
-/** Asks systemd of this host about units. */
+/** Queries the state of systemd units on this host. */
 import { advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { type AskPorts, ask } from './ask-host.ts';
@@ -7,14 +7,14 @@ export type UnitProperties = Readonly<Record<string, string>>;
 
 const SHOWN = ['Id', 'LoadState', 'ActiveState', 'UnitFileState'];
 
-/** Properties by the name that was asked for; undefined without an answer. Never rejects. */
+/** Returns the properties by requested name, or undefined if systemd does not respond. Never rejects. */
 export async function unitStates(
   ports: AskPorts,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, UnitProperties> | undefined> {
-  const told = await ask(ports, 'systemctl', ['show', `--property=${SHOWN.join(',')}`, '--', ...names]);
-  // systemctl prints one paragraph for each unit, in the order of the names: an alias answers with another Id.
-  const states = (told ?? '').trim().split(/\n\n+/).map(propertiesOf);
+  const output = await ask(ports, 'systemctl', ['show', `--property=${SHOWN.join(',')}`, '--', ...names]);
+  // systemctl prints one paragraph per unit, in order. They are matched by position, because an alias has another Id.
+  const states = (output ?? '').trim().split(/\n\n+/).map(propertiesOf);
   if (states.length !== names.length) return undefined;
   return new Map(names.map((name, index) => [name, states[index] ?? {}]));
 }

@@ -1,4 +1,4 @@
-/** Whether systemd of this host knows the wanted units, and leaves them to Picket. */
+/** Checks that the required systemd units exist on this host and are not enabled. */
 import type { AskPorts } from './ask-host.ts';
 import { createGuess, listFolders } from './paths-here.ts';
 import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
@@ -6,14 +6,14 @@ import type { Complaint, Finding, Wanted } from './wanted.ts';
 
 type UnitWanted = Extract<Wanted, { kind: 'unit' }>;
 
-const UNIT_FOLDERS = [
+const UNIT_DIRECTORIES = [
   '/etc/systemd/system',
   '/run/systemd/system',
   '/usr/lib/systemd/system',
   '/lib/systemd/system',
 ];
 
-/** Findings about the wanted units. Never rejects. */
+/** Never rejects. */
 export async function unitFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
   const wanted = all.filter((one): one is UnitWanted => one.kind === 'unit');
   const names = [...new Set(wanted.map(({ name }) => name))];
@@ -37,30 +37,35 @@ function judge(
   if (LoadState === 'not-found') {
     const near = guess();
     const hint =
-      near === undefined ? 'systemctl list-unit-files shows what it knows' : `did you mean "${near}"?`;
-    return { message: `systemd of this host knows no ${name}`, hint };
+      near === undefined
+        ? 'list the available units with systemctl list-unit-files'
+        : `did you mean "${near}"?`;
+    return { message: `unit ${name} does not exist on this host`, hint };
   }
   if (LoadState === 'masked')
-    return { message: `${name} is masked on this host: it can't be started`, ...systemctl(['unmask', name]) };
+    return {
+      message: `${name} is masked on this host and cannot be started`,
+      ...systemctl(['unmask', name]),
+    };
   if (LoadState === 'bad-setting' || LoadState === 'error')
     return {
-      message: `systemd of this host can't read ${name}`,
-      ...systemctl(['status', name], ' tells why'),
+      message: `systemd cannot load ${name} on this host`,
+      ...systemctl(['status', name], ' shows the cause'),
     };
   if (UnitFileState !== 'enabled') return undefined;
-  const message = `${name} is enabled: systemd starts it at each boot of this host, wherever the service runs`;
+  const message = `${name} is enabled: systemd starts it whenever this host boots, regardless of where the service runs`;
   return { code: 'unit-enabled', message, ...systemctl(['disable', name]) };
 }
 
 /** Reports an enabled unit that starts guests at boot. */
 export function guestStarter(unit: string): Complaint {
   return {
-    message: `${unit} is enabled: it starts and stops guests at boot and shutdown, which is for Picket to do`,
-    ...systemctl(['disable', unit], ', without --now: that would stop the guests'),
+    message: `${unit} is enabled: it starts and stops guests at boot and shutdown, which conflicts with Picket`,
+    ...systemctl(['disable', unit], ', but without --now, which would stop the guests'),
   };
 }
 
-/** Names of units with a file: systemctl needs seconds to list them on a busy host. */
+/** Lists the unit files directly, because systemctl takes seconds to do so on a busy host. */
 async function knownUnits(ports: AskPorts): Promise<readonly string[]> {
-  return [...(await listFolders(ports, UNIT_FOLDERS)).values()].flat();
+  return [...(await listFolders(ports, UNIT_DIRECTORIES)).values()].flat();
 }

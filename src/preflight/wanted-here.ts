@@ -1,4 +1,4 @@
-/** Collects all that a cluster.xml needs on one of its nodes, for services and for the cluster itself. Pure. */
+/** Collects the requirements that a cluster.xml places on one node, for its services and for the cluster itself. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/address-meanings.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
@@ -21,13 +21,13 @@ export interface File {
   readonly uses: readonly DeviceUse[];
 }
 
-/** A disk of the host itself, not what a volume manager makes. */
+/** Matches physical disks, as opposed to devices that a volume manager creates. */
 const DISK = /^\/dev\/(?:sd|vd|hd|xvd|nvme|mmcblk)[a-z0-9]+$/;
-/** Resources that bring disks, and those that bring devices on disks. */
+/** Resources that attach disks, and resources that create devices on top of disks. */
 const BRINGS_DISKS = /iscsi|aoe|nvme|rbd|scsi/i;
 const BRINGS_DEVICES = /lvm|drbd|raid|crypt|zfs|zpool|multipath|vdo/i;
 
-/** `node`: id of the node. Things that may be missing as long as a service runs elsewhere are left out. */
+/** `node` is a node ID. Paths and devices that exist only while a service runs on the node are omitted. */
 export function wantedHere(file: File, agents: AgentRegistry, node: number): readonly Wanted[] {
   const { cluster, config } = file;
   const services = config.services.filter((service) => mayRunOn(service, config, node));
@@ -66,13 +66,13 @@ function ownAddresses({ cluster, config }: File, node: number): readonly Wanted[
   const { name, addresses } = config.nodes.find(({ id }) => id === node) ?? { name: '', addresses: [] };
   return (
     addresses
-      // Any address of the loopback network can be used without being set up.
+      // Any address in the loopback network is usable without configuration.
       .filter(({ ip }) => !ip.startsWith('127.'))
       .map(({ ip }) => ({ kind: 'address', ip, by: `node "${name}"`, place: placeOfNode(cluster, ip, name) }))
   );
 }
 
-/** Whether a service mounts, activates or attaches the thing: then it is there only where the service runs. */
+/** Whether a service mounts, activates or attaches the item, so that it exists only where the service runs. */
 function broughtBy(resources: readonly ResourceConfig[]): (wanted: Wanted) => boolean {
   const mounts = resources
     .flatMap(wantsOf)
@@ -84,7 +84,7 @@ function broughtBy(resources: readonly ResourceConfig[]): (wanted: Wanted) => bo
   });
   const disks = kinds.some((kind) => BRINGS_DISKS.test(kind));
   const devices = disks || kinds.some((kind) => BRINGS_DEVICES.test(kind));
-  // LVM sees nothing on a DRBD device that is not Primary.
+  // LVM cannot read a DRBD device that is not Primary.
   const onDrbd = resources.some(({ type }) => type === 'drbd');
   return (wanted) => {
     if (wanted.kind === 'group') return onDrbd;
@@ -125,7 +125,7 @@ function ofCluster({ cluster, config, uses }: File): readonly Wanted[] {
   return [...health, ...notify, ...watchdog, ...uses.flatMap(passwordScripts)];
 }
 
-/** Programs that print passwords. Fence agents run them on the node that fences, which may be any. */
+/** Password scripts are required on every node, because any node may run the fence agent. */
 function passwordScripts({ template, element, device }: DeviceUse): readonly Wanted[] {
   return [template, element].flatMap((place) =>
     [...place.attributes.values()].flatMap(({ name, value, at }): readonly Wanted[] => {

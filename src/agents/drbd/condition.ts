@@ -1,25 +1,25 @@
 /**
- * What a resource's state in the kernel means: whether this copy of the data may be used, and what is wrong with it,
- * with the command that helps. Pure.
+ * Interprets the kernel state of a DRBD resource: whether the local copy may be used, which faults it has, and which
+ * commands fix them.
  */
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
 import type { MigrationProgress, ReplicaState, Unready } from '../agent.ts';
 
-/** Progress of a resync, as watch.ts has followed it. */
+/** Resync progress, as measured by watch.ts. */
 export interface ResyncPace {
-  /** Minutes left at the pace so far; undefined while that is not known. */
+  /** Estimated minutes remaining at the average rate; undefined if unknown. */
   readonly minutes: number | undefined;
-  /** Seconds without any progress; 0 while there is some. */
+  /** Seconds since the resync last made progress. */
   readonly standsStill: number;
 }
 
 export type Promotion =
   | { readonly kind: 'yes' }
-  /** The same, but a peer is missing: DRBD has to ask whether it is off, which only a fencing policy makes it do. */
+  /** A peer is missing. DRBD must verify that it is off, which requires a fencing policy. */
   | { readonly kind: 'alone' }
-  /** A peer counts as Primary, alive or not: only an attempt to promote makes DRBD ask it. */
+  /** A peer is recorded as Primary. Only a promotion attempt makes DRBD check whether it is alive. */
   | { readonly kind: 'contested' }
-  /** The reason may pass by itself within seconds. */
+  /** The condition may clear within seconds. */
   | { readonly kind: 'wait'; readonly why: string }
   | { readonly kind: 'no'; readonly why: string };
 
@@ -40,30 +40,30 @@ export function connectionState(
   return state === 'Connected' && (peerRole === 'Unknown' || agreed.length < volumes) ? 'Connecting' : state;
 }
 
-/** A resync without progress for so long needs a person. */
+/** A resync that makes no progress for this long requires an operator. */
 const STALLED_S = 60;
 
 /**
- * Whether the resource may become Primary here: all volumes are up to date, and no peer that lives is Primary. `both`:
- * two Primaries are wanted, for good or while a guest migrates.
+ * The resource may become Primary if all volumes are up to date and no live peer is Primary. `both` allows two
+ * Primaries, either permanently or during a migration.
  */
 export function mayPromote(resource: DrbdResource, both: boolean): Promotion {
   const { name, disks, connections } = resource;
-  if (disks.length === 0) return { kind: 'no', why: `DRBD ${name} has no disk here: ${attach(name)}` };
+  if (disks.length === 0) return { kind: 'no', why: `DRBD ${name} has no local disk; ${attach(name)}` };
   const stale = disks.find((disk) => disk !== 'UpToDate');
-  if (stale === 'Consistent') return { kind: 'wait', why: mayBeOld(name) };
+  if (stale === 'Consistent') return { kind: 'wait', why: mayBeStale(name) };
   if (stale !== undefined) return { kind: 'no', why: staleText(resource, stale) };
   if (!both && connections.some(({ peerRole }) => peerRole === 'Primary')) return { kind: 'contested' };
   const isWhole = connections.length > 0 && connections.every(({ state }) => state === 'Connected');
   return { kind: isWhole ? 'yes' : 'alone' };
 }
 
-/** What speaks against using this copy here, or against taking it away from the others. */
+/** Returns the reasons that prevent using the local copy or taking it offline. */
 export function unready(resource: DrbdResource, node: string): Unready {
   const { name, disks, connections } = resource;
   const found = mayPromote(resource, true);
   if (found.kind === 'wait') {
-    const why = `${found.why}; if its peer does not come back: picket drbd use-data ${name} ${node}`;
+    const why = `${found.why}. If the peer will not return, run picket drbd use-data ${name} ${node}`;
     return { start: why, move: why };
   }
   if (found.kind === 'no') {
@@ -73,11 +73,11 @@ export function unready(resource: DrbdResource, node: string): Unready {
   const isCurrent = ({ state, peerDisks }: DrbdConnection): boolean =>
     state === 'Connected' && peerDisks.length > 0 && peerDisks.every((disk) => disk === 'UpToDate');
   if (connections.some(isCurrent)) return {};
-  const leave = `DRBD ${name} may be up to date only here: it is not connected to its peer`;
+  const leave = `DRBD ${name} is disconnected from its peer, so this node may have the only up-to-date copy`;
   if (found.kind === 'alone')
-    return { move: `DRBD ${name} is not connected to its peer, so the copy here may be old`, leave };
+    return { move: `DRBD ${name} is not connected to its peer, so the local copy may be stale`, leave };
   return {
-    leave: `DRBD ${name} is up to date only here; ${resyncText(resource) ?? 'its peer lacks data'}`,
+    leave: `this node has the only up-to-date copy of DRBD ${name}; ${resyncText(resource) ?? 'the peer is not up to date'}`,
   };
 }
 
@@ -109,28 +109,28 @@ function isAttached(disks: readonly string[]): boolean {
   return disks.length > 0 && disks.every((disk) => ATTACHED.has(disk));
 }
 
-/** What is wrong with a resource that is in use here, in one line, and how far its resync is; undefined when nothing is. */
+/** Describes the faults and resync progress of a resource that is in use here. Undefined if it is healthy. */
 export function faultOf(
   resource: DrbdResource,
   pace?: ResyncPace,
 ): { readonly reason: string; readonly progress?: MigrationProgress } | undefined {
   const { name, disks, connections, suspended } = resource;
   const faults: string[] = [];
-  if (suspended.length > 0) faults.push(`its I/O is frozen (${suspended.join(', ')})`);
+  if (suspended.length > 0) faults.push(`I/O is suspended (${suspended.join(', ')})`);
   if (disks.length === 0 || disks.some((disk) => NO_DISK.has(disk)))
-    faults.push(`it has no disk here and works on that of its peer: ${attach(name)}`);
-  // DRBD 8.4 does not show a connection that it has given up.
-  const givenUp = connections.length === 0 || connections.some(({ state }) => state === 'StandAlone');
-  if (givenUp) faults.push(standAlone(name));
+    faults.push(`no local disk, using the peer's disk (${attach(name)})`);
+  // DRBD 8.4 does not list a StandAlone connection.
+  const isStandAlone = connections.length === 0 || connections.some(({ state }) => state === 'StandAlone');
+  if (isStandAlone) faults.push(standAlone(name));
   const away = connections.filter(({ state }) => state !== 'Connected' && state !== 'StandAlone');
-  if (away.length > 0) faults.push(`it is written here alone: ${away.map(awayText).join(', ')}`);
+  if (away.length > 0) faults.push(`writes are not replicated because ${away.map(awayText).join(', ')}`);
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;
   if (isResynced)
     faults.push(
       isStalled
-        ? `its resync stands still: run drbdadm disconnect ${name}, then drbdadm connect ${name}`
-        : 'it is being resynced',
+        ? `resync has stalled (run drbdadm disconnect ${name}, then drbdadm connect ${name})`
+        : 'resync in progress',
     );
   if (faults.length === 0) return undefined;
   const reason = faults.join('; ');
@@ -153,36 +153,36 @@ function hasResync({ connections }: DrbdResource): boolean {
   return connections.some(({ resyncs = [] }) => resyncs.length > 0);
 }
 
-/** Text for the ledger: it changes only every ten percent. */
+/** This text is stored in the ledger, so it changes only in steps of ten percent. */
 function resyncText(resource: DrbdResource): string | undefined {
   if (!hasResync(resource)) return undefined;
   const percent = resyncDone(resource);
-  return `it is being resynced${percent === undefined ? '' : `: ${Math.floor(percent / 10) * 10} %`}`;
+  return `resync in progress${percent === undefined ? '' : `, ${Math.floor(percent / 10) * 10} %`}`;
 }
 
 function staleText(resource: DrbdResource, disk: string): string {
   const { name } = resource;
-  if (NO_DISK.has(disk)) return `DRBD ${name} has no disk here (${disk}): ${attach(name)}`;
+  if (NO_DISK.has(disk)) return `DRBD ${name} has no local disk (${disk}); ${attach(name)}`;
   const resync = resyncText(resource);
-  const until = resync ?? 'it needs the data of its peer';
-  return `the data of DRBD ${name} here is ${disk}: ${until}`;
+  const until = resync ?? 'a resync from the peer is required';
+  return `the local copy of DRBD ${name} is ${disk} (${until})`;
 }
 
-/** A copy that was up to date when it was last used, but whose peer may have gone on alone since. */
-function mayBeOld(name: string): string {
-  return `the copy of DRBD ${name} here may be old (Consistent): its peer may have been written since`;
+/** The copy was up to date when it was last used, but the peer may have continued alone since. */
+function mayBeStale(name: string): string {
+  return `the local copy of DRBD ${name} may be stale (Consistent) because the peer may have newer writes`;
 }
 
 function attach(name: string): string {
-  return `mend the disk, then run drbdadm adjust ${name}`;
+  return `repair the disk, then run drbdadm adjust ${name}`;
 }
 
-/** DRBD gives a connection up for good only for a reason that a person has to settle, or by command. */
+/** DRBD enters StandAlone only on command, or for a reason that an operator must resolve. */
 function standAlone(name: string): string {
   return (
-    `it has given up the connection to its peer (StandAlone): run drbdadm connect ${name} on both nodes; ` +
-    `if it gives up again, both copies were written (split brain): on the node whose changes are to be lost run ` +
-    `drbdadm secondary ${name}, drbdadm disconnect ${name} and drbdadm connect --discard-my-data ${name}, on the other drbdadm connect ${name}`
+    `disconnected from the peer (StandAlone). Run drbdadm connect ${name} on both nodes. ` +
+    `If the connection drops again, the copies have diverged (split brain). On the node whose changes you want to discard, run ` +
+    `drbdadm secondary ${name}, drbdadm disconnect ${name} and drbdadm connect --discard-my-data ${name}. Then run drbdadm connect ${name} on the other node`
   );
 }
 
@@ -192,5 +192,5 @@ function awayText(connection: DrbdConnection): string {
 
 /** DRBD 8.4 calls every peer `peer`. */
 function peerOf({ name }: DrbdConnection): string {
-  return name === 'peer' ? 'its peer' : name;
+  return name === 'peer' ? 'the peer' : name;
 }

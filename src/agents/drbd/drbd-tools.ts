@@ -1,4 +1,4 @@
-/** DRBD through its own tools: `drbdsetup` to look, `drbdadm` to act. The one place that knows how they are called. */
+/** Wraps the DRBD tools: `drbdsetup` for queries and `drbdadm` for changes. */
 import { oneLine, shortened } from '#src/config/harmless.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import type {
@@ -17,30 +17,30 @@ import { connectionState } from './condition.ts';
 import { parseStatusText } from './status-text.ts';
 
 const USUAL_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
-/** Deadline of `drbdsetup`. It answers from memory; a kernel that does not is stuck. */
-const LOOK_LIMIT: Millis = 5_000;
+/** `drbdsetup` reads from kernel memory, so a slower response means that the kernel is stuck. */
+const QUERY_LIMIT: Millis = 5_000;
 const ACT_LIMIT: Millis = 15_000;
 /** Deadline of `drbdadm adjust`, which reads the bitmap of a disk when it attaches it. */
 const ADJUST_LIMIT: Millis = 60_000;
-const LONGEST_WORDS = 300;
-/** What the tools say where the kernel's module is not loaded: there is no resource. */
+const MAX_MESSAGE_LENGTH = 300;
+/** The tools print this if the kernel module is not loaded, in which case no resources exist. */
 const NO_MODULE = /connect to 'drbd' generic netlink family/;
 const REFUSED = /State change failed: \((-\d+)\)/;
 const NOT_DEFINED = /not defined in your config/;
 /** drbdadm has its own timeout for the drbdsetup that it runs, and leaves that process behind. */
-const GAVE_UP = /did not terminate within/;
+const TIMED_OUT = /did not terminate within/;
 
-/** What an agent does to a resource. Each resolves with the reason when it failed, as resumeIo does. */
+/** Operations on a resource. Like resumeIo, each change resolves with the failure, if any. */
 export interface DrbdTools extends Drbd {
-  /** Brings the resource up as its configuration says: attached, connected, and with the options written there. */
+  /** Attaches and connects the resource, and applies the options from its configuration. */
   adjust(resource: string): Promise<DrbdFailure | undefined>;
-  /** Disconnects and detaches the resource. A peer that is Primary goes on without asking its handler. */
+  /** Disconnects and detaches the resource. A Primary peer continues without calling its handler. */
   down(resource: string): Promise<DrbdFailure | undefined>;
-  /** Whether both nodes may be Primary, until the next `adjust`. A connected peer takes the option over. */
+  /** Allows or forbids two Primaries until the next `adjust`. A connected peer adopts the option. */
   allowTwoPrimaries(resource: string, allowed: boolean): Promise<DrbdFailure | undefined>;
-  /** Whether DRBD asks its fence-peer handler about a peer that is missing; undefined when that can't be told. */
+  /** Whether DRBD calls its fence-peer handler for a missing peer; undefined if unknown. */
   asksHandler(resource: string): Promise<boolean | undefined>;
-  /** Numbers of the resource's devices: 0 for /dev/drbd0. Empty when they can't be told. */
+  /** Minor numbers of the resource's devices, such as 0 for /dev/drbd0. Empty if unknown. */
   minors(resource: string): Promise<readonly string[]>;
 }
 
@@ -48,21 +48,21 @@ const REASONS = ['fencing', 'no-data', 'quorum', 'user'] as const;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** `path`: where the tools are looked for. */
+/** `path` is the search path for the tools. */
 export function createDrbd(
   commands: Pick<Commands, 'run'>,
   path = USUAL_PATH,
   cancel?: AbortSignal,
 ): DrbdTools {
   const env = { PATH: path, LC_ALL: 'C' };
-  /** Output that was understood last: DRBD 8.4 refuses `--json`, so that is not tried each time. */
+  /** The output format that last worked. DRBD 8.4 rejects `--json`, so it is not retried on every call. */
   let form: 'json' | 'text' = 'json';
 
   async function status(
     args: readonly string[],
     parse: (text: string) => readonly DrbdResource[] | undefined,
   ): Promise<readonly DrbdResource[] | DrbdProblem> {
-    const command = { file: 'drbdsetup', args: ['status', ...args], env, timeout: LOOK_LIMIT };
+    const command = { file: 'drbdsetup', args: ['status', ...args], env, timeout: QUERY_LIMIT };
     const outcome = await commands.run(command);
     if (outcome.kind === 'not-started') return { problem: whyNot(command, outcome), missing: true };
     if (outcome.kind !== 'exited' || outcome.code !== 0) {
@@ -70,7 +70,7 @@ export function createDrbd(
       const isUnloaded = outcome.kind === 'exited' && NO_MODULE.test(outcome.stderr);
       return isUnloaded ? [] : { problem: whyNot(command, outcome) };
     }
-    return parse(outcome.stdout) ?? { problem: `what ${words(command)} prints is not understood` };
+    return parse(outcome.stdout) ?? { problem: `cannot parse the output of ${commandLine(command)}` };
   }
 
   async function act(
@@ -83,9 +83,9 @@ export function createDrbd(
     return outcome.kind === 'exited' && outcome.code === 0 ? undefined : failureOf(command, outcome);
   }
 
-  /** What the command prints; undefined when it failed. */
-  async function tell(file: string, args: readonly string[]): Promise<string | undefined> {
-    const outcome = await commands.run({ file, args, env, timeout: LOOK_LIMIT }, cancel);
+  /** Returns the command's output, or undefined if it failed. */
+  async function query(file: string, args: readonly string[]): Promise<string | undefined> {
+    const outcome = await commands.run({ file, args, env, timeout: QUERY_LIMIT }, cancel);
     return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
   }
 
@@ -94,7 +94,7 @@ export function createDrbd(
 
   return {
     async look() {
-      // Another look may change it meanwhile.
+      // A concurrent call may change `form`.
       const isJson = form === 'json';
       const first = await (isJson ? asJson() : asText());
       if (!('problem' in first) || first.silent) return first;
@@ -106,31 +106,31 @@ export function createDrbd(
     },
     resumeIo: (resource) => act(['resume-io', resource]),
     adjust: (resource) => act(['adjust', resource], ADJUST_LIMIT),
-    // Not by drbdadm, which refuses everything while one of its files has an error.
+    // drbdadm would refuse to run if any of its configuration files had an error.
     down: (resource) => act(['down', resource], ACT_LIMIT, 'drbdsetup'),
     promote: (resource, timeout) => act(['primary', resource], timeout),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),
     async asksHandler(resource) {
-      const shown = await tell('drbdsetup', ['show', resource]);
+      const shown = await query('drbdsetup', ['show', resource]);
       return shown === undefined ? undefined : /\bfencing\s+resource-/.test(shown);
     },
     async hosts(resource) {
-      const dump = await tell('drbdadm', ['dump-xml', resource]);
+      const dump = await query('drbdadm', ['dump-xml', resource]);
       return [...(dump ?? '').matchAll(/<host name="([^"]+)"/g)].map(([, name = '']) => name);
     },
-    minors: async (resource) => (await tell('drbdadm', ['sh-minor', resource]))?.match(/^\d+$/gm) ?? [],
+    minors: async (resource) => (await query('drbdadm', ['sh-minor', resource]))?.match(/^\d+$/gm) ?? [],
   };
 }
 
-function words({ file, args }: Command): string {
+function commandLine({ file, args }: Command): string {
   return [file, ...args].join(' ');
 }
 
-/** DRBD quotes from a file that it can't read, which may hold a `shared-secret`. */
-function wordsOf(said: string): string {
-  return shortened(oneLine(createRedactor().redact(said)).trim(), LONGEST_WORDS);
+/** DRBD quotes lines from files that it cannot parse, and these may contain a `shared-secret`. */
+function sanitize(message: string): string {
+  return shortened(oneLine(createRedactor().redact(message)).trim(), MAX_MESSAGE_LENGTH);
 }
 
 function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
@@ -141,33 +141,31 @@ function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
   const refusal = REFUSED.exec(output)?.[1];
   if (refusal !== undefined) return { reason, refusal: Number(refusal) };
   if (NOT_DEFINED.test(output)) return { reason, notDefined: true };
-  return GAVE_UP.test(output) ? { reason, unfinished: true } : { reason };
+  return TIMED_OUT.test(output) ? { reason, unfinished: true } : { reason };
 }
 
 function whyNot(command: Command, outcome: CommandOutcome): string {
   switch (outcome.kind) {
     case 'exited': {
-      const said = `${outcome.stderr}\n${outcome.stdout}`.split('\n').find((line) => line.trim() !== '');
-      return `${words(command)} failed: ${said === undefined ? 'it said nothing' : wordsOf(said)} [exit code ${outcome.code}]`;
+      const message = `${outcome.stderr}\n${outcome.stdout}`.split('\n').find((line) => line.trim() !== '');
+      return `${commandLine(command)} failed: ${message === undefined ? 'no output' : sanitize(message)} [exit code ${outcome.code}]`;
     }
     case 'signalled':
-      return `${words(command)} was ended by ${outcome.signal}`;
+      return `${commandLine(command)} was killed by ${outcome.signal}`;
     case 'timed-out':
-      return `no answer from ${words(command)} within ${command.timeout / 1000} s`;
+      return `${commandLine(command)} timed out after ${command.timeout / 1000} s`;
     case 'cancelled':
-      return `${words(command)} was called off`;
+      return `${commandLine(command)} was canceled`;
     case 'not-started':
-      return `${command.file} can't be run (${outcome.reason}): is drbd-utils installed?`;
+      return `cannot run ${command.file} (${outcome.reason}); check that drbd-utils is installed`;
   }
 }
 
 /**
- * Reads what `drbdsetup status --json` prints: an array with one object a resource. DRBD 9 only (drbdsetup-84 does not
- * know the option). Pure. Fields used: `name`, `role`, `suspended` (for any reason), `suspended-fencing`, `-no-data`,
- * `-quorum`, `-user` (drbd-utils 9.17 and later), `devices[].disk-state`, `connections[].name`, `.peer-node-id`,
- * `.connection-state`, `.peer-role`, `.peer_devices[].peer-disk-state`, `.replication-state`, `.percent-in-sync`. Others
- * come and go with versions and are not looked at. Undefined for no such array, or a suspension without its reason: that
- * must not pass for "nothing is frozen".
+ * Parses the output of `drbdsetup status --json`, an array with one object per resource. Only DRBD 9 supports this
+ * option. The `suspended-*` fields require drbd-utils 9.17 or later. Unused fields vary between versions and are
+ * ignored. Returns undefined for malformed output, and for a suspension without a reason, which must not be mistaken
+ * for running I/O.
  */
 export function parseStatusJson(text: string): readonly DrbdResource[] | undefined {
   try {
@@ -181,7 +179,7 @@ export function parseStatusJson(text: string): readonly DrbdResource[] | undefin
 function resource(value: unknown): DrbdResource {
   const fields = asObject(value);
   const named = REASONS.filter((reason) => fields[`suspended-${reason}`] === true);
-  // Older tools say here that it is suspended and not why; their text form says why.
+  // Older tools report the reason for a suspension only in their text output.
   if (named.length === 0 && fields['suspended'] === true) throw new TypeError('suspended, without a reason');
   const disks = list(fields, 'devices').map((device) => text(device, 'disk-state'));
   return {
@@ -223,12 +221,12 @@ function asObject(value: unknown): Fields {
 
 function list(fields: Fields, key: string): readonly Fields[] {
   const value = fields[key];
-  if (!Array.isArray(value)) throw new TypeError(`${key} is no list`);
+  if (!Array.isArray(value)) throw new TypeError(`${key} is not a list`);
   return value.map(asObject);
 }
 
 function text(fields: Fields, key: string): string {
   const value = fields[key];
-  if (typeof value !== 'string') throw new TypeError(`${key} is no text`);
+  if (typeof value !== 'string') throw new TypeError(`${key} is not a string`);
   return value;
 }

@@ -1,6 +1,6 @@
 /**
- * The `drbd` type: a replicated device, Primary where its service runs. A start promotes it and a stop demotes it; the
- * device itself stays up on every node that may run the service, and goes on replicating.
+ * The `drbd` type: a replicated device that is Primary where its service runs. A start promotes it and a stop demotes
+ * it. The device stays up and keeps replicating on every node that may run the service.
  */
 import { formatDuration } from '#src/config/duration.ts';
 import { pause } from '#src/host/ports.ts';
@@ -12,34 +12,34 @@ import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.t
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
 const TIMING: AgentTiming = {
-  // DRBD waits for the fence-peer handler, which has 60 s, and nothing interrupts that.
+  // DRBD waits up to 60 s for the fence-peer handler and cannot be interrupted.
   startTimeout: 90_000,
   stopTimeout: 30_000,
   monitors: [{ depth: 0, interval: 10_000, timeout: 10_000 }],
 };
 
 const ATTRIBUTES: Agent['attributes'] = [
-  attribute('name', 'Its name.', { required: true }),
-  attribute('resource', "The resource's name in DRBD's configuration.", { required: true, unique: true }),
+  attribute('name', 'Name of the resource.', { required: true }),
+  attribute('resource', 'Name of the resource in the DRBD configuration.', { required: true, unique: true }),
   attribute(
     'wait_connect',
-    'How long a start waits for a peer that is not connected and not known to be off, before DRBD asks about it.',
+    'How long a start waits for a disconnected peer that is not confirmed off before DRBD calls its fence-peer handler.',
     {
       type: 'duration',
       default: '5s',
     },
   ),
-  attribute('shared', 'Whether all nodes are Primary for good, as beneath a cluster file system.', {
+  attribute('shared', 'Keep the device Primary on all nodes, as a cluster file system requires.', {
     type: 'boolean',
     default: 'no',
   }),
 ];
 
-/** One agent follows DRBD once, however many resources there are. */
+/** All resources share one DRBD event listener. */
 export function createDrbdAgent(): Agent {
   let watch: DrbdWatch | undefined;
 
-  /** For looks only: what a start or a stop has begun is ended with it. */
+  /** The shared watch cannot be canceled, so starts and stops run their commands with their own tools. */
   function watching(operation: Operation): DrbdWatch {
     const { PATH = '', LC_ALL = '' } = agentEnvironment(operation);
     const { ports, log } = operation;
@@ -47,11 +47,11 @@ export function createDrbdAgent(): Agent {
     return watch;
   }
 
-  /** One that comes to no end would count as a failure of the resource, and what runs on it would be stopped. */
-  async function lookInTime(operation: Operation): ReturnType<DrbdWatch['look']> {
+  /** A monitor that timed out would be treated as a failure, which would stop everything that uses the device. */
+  async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['look']> {
     const { ports, timeout } = operation;
     const done = new AbortController();
-    const problem = `DRBD gave no answer within ${formatDuration(timeout)}`;
+    const problem = `DRBD did not respond within ${formatDuration(timeout)}`;
     const late = pause(ports.clock, timeout, done.signal).then(() => ({ problem }));
     const found = await Promise.race([watching(operation).look(resourceOf(operation)), late]);
     done.abort();
@@ -60,7 +60,7 @@ export function createDrbdAgent(): Agent {
 
   async function monitor(operation: Operation): Promise<MonitorResult> {
     const name = resourceOf(operation);
-    const found = await lookInTime(operation);
+    const found = await queryWithTimeout(operation);
     if (found !== undefined && 'problem' in found) {
       // A busy host is no reason to stop what runs on the device.
       const status = operation.probe === true ? 'unknown' : 'degraded';
@@ -77,13 +77,13 @@ export function createDrbdAgent(): Agent {
     const name = resourceOf(operation);
     const tools = toolsFor(operation);
     const failure = await tools.adjust(name);
-    // Of three hosts, mostly two have the resource.
+    // In a three-node cluster, usually only two hosts define the resource.
     return failure === undefined || failure.notDefined === true
       ? { ok: true }
       : { ok: false, reason: failure.reason, timedOut: false };
   }
 
-  async function look(operation: Operation): Promise<Unready> {
+  async function checkReadiness(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
     const found = await watching(operation).look(name);
     if (found !== undefined && !('problem' in found)) {
@@ -91,7 +91,9 @@ export function createDrbdAgent(): Agent {
       return { ...unready(found, operation.nodeName), ...(replica && { replica }) };
     }
     const why =
-      found === undefined ? `DRBD ${name} is not up here: drbdadm adjust ${name} says why` : found.problem;
+      found === undefined
+        ? `DRBD ${name} is down on this node; run drbdadm adjust ${name} to see why`
+        : found.problem;
     return { start: why, move: why, down: found === undefined || found.missing === true };
   }
 
@@ -99,20 +101,26 @@ export function createDrbdAgent(): Agent {
     type: 'drbd',
     aliases: [],
     summary:
-      'A device that DRBD replicates: Primary where the service runs, and on both nodes while a guest migrates.',
+      'A DRBD device. It is Primary on the node that runs the service, and on both nodes while a guest migrates.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     review: ({ resource }) =>
       resource === undefined || /^[A-Za-z0-9_][A-Za-z0-9._-]*$/.test(resource)
         ? []
-        : [wrong('resource', `"${resource}" can't be a resource of DRBD`, 'drbdadm sh-resources lists them')],
+        : [
+            wrong(
+              'resource',
+              `"${resource}" is not a valid DRBD resource name`,
+              'list the names with drbdadm sh-resources',
+            ),
+          ],
     timing: TIMING,
     start: (operation) => promote(operation, watch?.look),
     stop: demote,
     monitor,
     watch: (operation, changed) => watching(operation).listen(changed),
     share,
-    groundwork: { restore, look, takeDown },
+    groundwork: { restore, look: checkReadiness, takeDown },
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * Changes a resource's role on this node: Primary for its service, or for a guest that is about to come; or back.
+ * Promotes a DRBD resource for its service or for an incoming guest, and demotes it again.
  *
  * The promotion is simply attempted: a Secondary detects its peer's death up to 20 s late, but immediately when it is
  * promoted.
@@ -13,36 +13,36 @@ import { mayPromote } from './condition.ts';
 import { createDrbd, type DrbdTools } from './drbd-tools.ts';
 import type { DrbdWatch } from './watch.ts';
 
-/** How long a start waits for what passes by itself: DRBD may notice a dead peer later than the cluster. */
-const PATIENCE_MS: Millis = 15_000;
-/** udev, LVM and others open a device for a moment. */
+/** How long a start waits for a transient condition. DRBD may detect a dead peer later than the cluster does. */
+const TRANSIENT_WAIT_MS: Millis = 15_000;
+/** udev, LVM and other tools open devices briefly. */
 const HELD_MS: Millis = 10_000;
-const TRY_AGAIN_MS: Millis = 300;
+const RETRY_MS: Millis = 300;
 /** Two hosts that boot together are connected within seconds. */
 const WAIT_CONNECT_MS: Millis = 5_000;
-/** Pause after DRBD has refused: each try has it call its handler, several times. */
+/** Delay after a refused promotion, because each attempt makes DRBD call its handler several times. */
 const REFUSED_MS: Millis = 2_000;
-/** Who has promoted it besides this start may be about to demote it: an operator's `use-data` does so. */
+/** Another process that promoted the resource may be about to demote it, as `use-data` does. */
 const SETTLED_MS: Millis = 2_000;
 
 /** The configuration allows one Primary. */
 const ONE_ALLOWED = -1;
-/** DRBD has just found its peer dead, had it fenced, and refuses this once. */
+/** DRBD has just detected the peer's death and had it fenced. It refuses only this attempt. */
 const NOW_OUTDATED = -7;
 
-interface Against {
+interface Obstacle {
   readonly kind: 'wait' | 'refused' | 'no';
   readonly why: string;
 }
 
 export const NO_POLICY =
-  'its peer is missing, and its configuration has no fencing policy, so nobody would ask whether that is off: see docs/drbd.md';
+  'the peer is missing and no fencing policy is configured, so DRBD cannot verify that the peer is off (see docs/drbd.md)';
 
 export function resourceOf({ resource }: Operation): string {
   return resource.attributes['resource'] ?? resource.name;
 }
 
-/** Whether both nodes are Primary for good. */
+/** Whether both nodes are permanently Primary. */
 export function isShared({ resource }: Operation): boolean {
   return isOn(resource.attributes['shared'], false);
 }
@@ -51,7 +51,7 @@ export function toolsFor(operation: Operation): DrbdTools {
   return createDrbd(operation.ports.commands, agentEnvironment(operation)['PATH'], operation.cancel);
 }
 
-/** `look`: what is known of the resource, so that thirty starts at a time need no look each. */
+/** `look` returns the cached state, so that concurrent starts do not each run drbdsetup. */
 export async function promote(operation: Operation, look?: DrbdWatch['look']): Promise<OperationResult> {
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
@@ -60,9 +60,9 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
   const left = (): Millis => Math.max(1, operation.timeout - (clock.now() - began));
   const waits = durationOf(operation.resource.attributes, 'wait_connect', WAIT_CONNECT_MS);
 
-  /** Undefined when it is Primary; else why not, and whether that is final. */
-  async function attempt(): Promise<Against | undefined> {
-    const found = await (look === undefined ? lookAt(tools, name) : look(name));
+  /** Returns undefined once the resource is Primary, or else the obstacle. */
+  async function attempt(): Promise<Obstacle | undefined> {
+    const found = await (look === undefined ? queryResource(tools, name) : look(name));
     if (found !== undefined && 'problem' in found) return { kind: 'wait', why: found.problem };
     if (found === undefined) {
       const why = (await tools.adjust(name))?.reason;
@@ -70,7 +70,7 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
     }
     if (found.role === 'Primary') {
       if (clock.now() - began >= SETTLED_MS) return undefined;
-      return { kind: 'wait', why: `DRBD ${name} was Primary here already` };
+      return { kind: 'wait', why: `DRBD ${name} was already Primary on this node` };
     }
     const verdict = mayPromote(found, isShared(operation));
     if (verdict.kind === 'no' || verdict.kind === 'wait') return verdict;
@@ -79,11 +79,12 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
       if (clock.now() - began < waits)
         return { kind: 'wait', why: `DRBD ${name} is not connected to its peer` };
       const asks = await tools.asksHandler(name);
-      if (asks === undefined) return { kind: 'wait', why: `drbdsetup does not show the settings of ${name}` };
+      if (asks === undefined)
+        return { kind: 'wait', why: `cannot read the settings of ${name} with drbdsetup` };
       if (!asks) return { kind: 'no', why: `DRBD ${name}: ${NO_POLICY}` };
     }
     if (verdict.kind === 'contested' && !isOff) {
-      // Two Primaries may still be allowed from a migration that was cut short.
+      // An interrupted migration may have left two Primaries allowed.
       const open = await tools.allowTwoPrimaries(name, false);
       if (open !== undefined) return { kind: 'wait', why: open.reason };
     }
@@ -92,30 +93,30 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
     if (failure?.refusal === ONE_ALLOWED && isShared(operation))
       return {
         kind: 'no',
-        why: `DRBD ${name} allows one Primary only: write net { allow-two-primaries yes; } into the resource, then drbdadm adjust ${name}`,
+        why: `DRBD ${name} allows only one Primary. Add net { allow-two-primaries yes; } to the resource, then run drbdadm adjust ${name}`,
       };
     return failure === undefined ? undefined : { kind: 'refused', why: failure.reason };
   }
 
   for (;;) {
-    const against = await attempt();
-    if (against === undefined) return { ok: true };
-    const isOver = clock.now() - began >= Math.max(PATIENCE_MS, waits) || left() <= TRY_AGAIN_MS;
-    if (against.kind === 'no' || isOver || operation.cancel.aborted)
-      return { ok: false, reason: against.why, timedOut: false };
-    await pause(clock, against.kind === 'wait' ? TRY_AGAIN_MS : REFUSED_MS, operation.cancel);
+    const obstacle = await attempt();
+    if (obstacle === undefined) return { ok: true };
+    const isOver = clock.now() - began >= Math.max(TRANSIENT_WAIT_MS, waits) || left() <= RETRY_MS;
+    if (obstacle.kind === 'no' || isOver || operation.cancel.aborted)
+      return { ok: false, reason: obstacle.why, timedOut: false };
+    await pause(clock, obstacle.kind === 'wait' ? RETRY_MS : REFUSED_MS, operation.cancel);
   }
 }
 
-/** Makes this node Primary beside the other one, on which the guest still runs. */
+/** Makes this node a second Primary while the guest still runs on the peer. */
 export async function share(operation: Operation): Promise<OperationResult> {
   if (isShared(operation)) return promote(operation);
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
-  const found = await lookAt(tools, name);
-  const against = found !== undefined && 'problem' in found ? found.problem : whyNotShared(name, found);
+  const found = await queryResource(tools, name);
+  const obstacle = found !== undefined && 'problem' in found ? found.problem : whyNotShared(name, found);
   const why =
-    against ??
+    obstacle ??
     ((await tools.allowTwoPrimaries(name, true)) ?? (await tools.promote(name, operation.timeout)))?.reason;
   return why === undefined ? { ok: true } : { ok: false, reason: why, timedOut: false };
 }
@@ -126,26 +127,26 @@ export async function demote(operation: Operation): Promise<OperationResult> {
   const tools = toolsFor(operation);
   const { clock } = operation.ports;
   const began = clock.now();
-  const patience = Math.min(HELD_MS, operation.timeout / 2);
+  const retryLimit = Math.min(HELD_MS, operation.timeout / 2);
   for (;;) {
     const failure = await tools.demote(name);
-    // A demotion that hangs may be queued behind a promotion that waits for the handler: Secondary proves nothing then.
+    // A hung demotion may be queued behind a promotion that waits for the handler, so Secondary proves nothing.
     if (failure === undefined || (failure.unfinished !== true && (await isUnused(tools, name)))) {
-      // A guest may have migrated: from now on one Primary is enough. What fails here, the next `adjust` puts right.
+      // A migration may have allowed two Primaries. If this call fails, the next `adjust` resets the option.
       if (!isShared(operation)) await tools.allowTwoPrimaries(name, false);
       return { ok: true };
     }
-    if (clock.now() - began >= patience || operation.cancel.aborted)
+    if (clock.now() - began >= retryLimit || operation.cancel.aborted)
       return {
         ok: false,
         reason: `${failure.reason}${await holders(operation, tools, name)}`,
         timedOut: false,
       };
-    await pause(clock, TRY_AGAIN_MS, operation.cancel);
+    await pause(clock, RETRY_MS, operation.cancel);
   }
 }
 
-/** Takes the device down. Success is what the kernel shows afterwards. */
+/** Takes the device down, and verifies the result against the kernel state. */
 export async function takeDown(operation: Operation): Promise<OperationResult> {
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
@@ -153,17 +154,17 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
   const began = clock.now();
   for (;;) {
     const why = (await tools.down(name))?.reason;
-    const found = await lookAt(tools, name);
+    const found = await queryResource(tools, name);
     if (found === undefined || ('problem' in found && found.missing === true)) return { ok: true };
     if (clock.now() - began >= HELD_MS)
       return { ok: false, reason: why ?? `DRBD ${name} is still up`, timedOut: false };
-    await pause(clock, TRY_AGAIN_MS, operation.cancel);
+    await pause(clock, RETRY_MS, operation.cancel);
   }
 }
 
 /**
- * Whether picketd has told the handler in advance that the peer is off: then nobody has to wait for it. Its word begins
- * with the uptime until which it holds, as a daemon that was killed leaves it, and `picket test` asks no daemon.
+ * Whether picketd has already notified the handler that the peer is off, so that no wait is needed. The marker starts
+ * with its expiry as an uptime, because a killed daemon leaves it behind and `picket test` runs without a daemon.
  */
 async function isKnownOff({ ports, runFolder }: Operation, name: string): Promise<boolean> {
   const first = async (path: string): Promise<number> =>
@@ -171,20 +172,23 @@ async function isKnownOff({ ports, runFolder }: Operation, name: string): Promis
   return (await first('/proc/uptime')) < (await first(`${runFolder}/drbd-off-${name}`));
 }
 
-/** The resource in the kernel; undefined when there is none. */
-async function lookAt(tools: DrbdTools, name: string): Promise<DrbdResource | DrbdProblem | undefined> {
+/** Returns the kernel state of the resource, or undefined if it is not up. */
+async function queryResource(
+  tools: DrbdTools,
+  name: string,
+): Promise<DrbdResource | DrbdProblem | undefined> {
   const all = await tools.look();
   return 'problem' in all ? all : all.find((resource) => resource.name === name);
 }
 
 /** Whether nothing here can use the resource: it is Secondary, not up, or this host has no DRBD. */
 async function isUnused(tools: DrbdTools, name: string): Promise<boolean> {
-  const found = await lookAt(tools, name);
+  const found = await queryResource(tools, name);
   return found === undefined || ('problem' in found ? found.missing === true : found.role !== 'Primary');
 }
 
 function whyNotShared(name: string, found: DrbdResource | undefined): string | undefined {
-  if (found === undefined) return `DRBD ${name} is not up here: run drbdadm adjust ${name}`;
+  if (found === undefined) return `DRBD ${name} is down on this node; run drbdadm adjust ${name}`;
   const verdict = mayPromote(found, true);
   if (verdict.kind === 'no' || verdict.kind === 'wait') return verdict.why;
   const isInStep = found.connections.some(
@@ -193,7 +197,7 @@ function whyNotShared(name: string, found: DrbdResource | undefined): string | u
   return isInStep ? undefined : `DRBD ${name} is not connected to the node that uses it`;
 }
 
-/** Devices that stand on the resource's, and keep it from being demoted; empty when none is known. */
+/** Lists the devices stacked on the resource, which prevent its demotion. Empty if none is known. */
 async function holders({ ports }: Operation, tools: DrbdTools, name: string): Promise<string> {
   const found: string[] = [];
   for (const minor of await tools.minors(name)) {
@@ -202,7 +206,7 @@ async function holders({ ports }: Operation, tools: DrbdTools, name: string): Pr
       const bytes = await ports.files.read(`/sys/class/block/${holder}/dm/name`).catch(() => undefined);
       found.push(bytes === undefined ? holder : new TextDecoder().decode(bytes).trim());
     }
-    if (above.length === 0) found.push(`a program (fuser -v /dev/drbd${minor} names it)`);
+    if (above.length === 0) found.push(`a process (see fuser -v /dev/drbd${minor})`);
   }
   return found.length === 0 ? '' : `; in use by ${found.join(', ')}`;
 }

@@ -1,17 +1,17 @@
 /**
- * Reads what `drbdsetup status` prints for people, the one form that DRBD 8.4 and DRBD 9 both have. Pure.
+ * Parses the text output of `drbdsetup status`, the only format that both DRBD 8.4 and DRBD 9 support.
  *
- * Format (drbd-utils 9.22, its drbdsetup for 9 and its drbdsetup-84): one block a resource, words are `key:value`.
+ * In drbd-utils 9.22, the output has one block per resource, with `key:value` tokens:
  *
- *     r0 role:Primary suspended:fencing          a resource begins at the margin; its name comes first
- *       disk:UpToDate blocked:upper              two blanks: this node's disk; `volume:N` first when there are several
- *       peer connection:Connecting               two blanks and a name: a connection (DRBD 9: the peer's host name)
- *         replication:Established peer-disk:X    deeper: the peer's disk of one volume; `done:50.02` in a resync
+ *     r0 role:Primary suspended:fencing          unindented: a resource, starting with its name
+ *       disk:UpToDate blocked:upper              two spaces: the local disk, after `volume:N` if there are several
+ *       peer connection:Connecting               two spaces and a name: a connection (DRBD 9: the peer's host name)
+ *         replication:Established peer-disk:X    deeper: one volume of the peer, with `done:50.02` during a resync
  *
- * A line of more than 80 characters is broken before a word, and goes on at least four blanks deeper than it began.
+ * Lines longer than 80 characters wrap between tokens, and the continuation is indented by at least four more spaces.
  *
- * What is as it should be is left out: no `suspended:` is running, no `connection:` is Connected. A connection that
- * DRBD 8.4 has given up (StandAlone) is not told at all.
+ * Normal values are omitted: no `suspended:` means running, and no `connection:` means Connected. DRBD 8.4 does not
+ * list a StandAlone connection at all.
  */
 import type { DrbdConnection, DrbdResource, DrbdResync } from '#src/host/ports.ts';
 import { connectionState } from './condition.ts';
@@ -32,8 +32,8 @@ const IN_STEP = 'Established';
 const REMEMBERED: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent', 'DUnknown']);
 
 /**
- * `# No currently configured DRBD found.`, and nothing else, is no resource. Undefined for text of another form, also
- * for one that ends within a line: `suspended:` may have been on its way.
+ * `# No currently configured DRBD found.` yields an empty list. Returns undefined for an unknown format, and for output
+ * that is truncated within a line, because `suspended:` may have been cut off.
  */
 export function parseStatusText(text: string): readonly DrbdResource[] | undefined {
   if (text !== '' && !text.endsWith('\n')) return undefined;
@@ -109,7 +109,7 @@ function percent(done: string | undefined): number | undefined {
   return done !== undefined && /^\d+(\.\d+)?$/.test(done) ? Number(done) : undefined;
 }
 
-function keyAndValue(word: string): readonly (readonly [string, string])[] {
-  const colon = word.indexOf(':');
-  return colon < 1 ? [] : [[word.slice(0, colon), word.slice(colon + 1)]];
+function keyAndValue(token: string): readonly (readonly [string, string])[] {
+  const colon = token.indexOf(':');
+  return colon < 1 ? [] : [[token.slice(0, colon), token.slice(colon + 1)]];
 }

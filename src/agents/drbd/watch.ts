@@ -1,6 +1,6 @@
 /**
- * Follows all DRBD resources of this host with one `drbdsetup events2`. As long as that reports nothing, looks are
- * answered from memory: thirty quiet devices start no program.
+ * Watches all DRBD resources on this host with one `drbdsetup events2` process. Queries are served from a cache until
+ * an event arrives, so monitoring idle devices starts no processes.
  */
 import type {
   Cancel,
@@ -15,7 +15,7 @@ import type {
 import { type ResyncPace, resyncDone } from './condition.ts';
 
 export interface DrbdWatch {
-  /** The resource as it is now. Undefined when the kernel has none of that name; or why it can't be told. */
+  /** Returns the current state, undefined if the resource is not up, or the reason why the query failed. */
   look(name: string): Promise<DrbdResource | DrbdProblem | undefined>;
   /** Progress of the resource's resync; undefined without one. */
   pace(name: string): ResyncPace | undefined;
@@ -28,16 +28,16 @@ export interface DrbdWatchPorts {
   readonly commands: Pick<Commands, 'run' | 'follow'>;
 }
 
-/** DRBD reports one change by several lines. */
-const TOGETHER_MS: Millis = 20;
-/** A resync goes on without being reported. */
+/** DRBD reports a single change in several lines. */
+const DEBOUNCE_MS: Millis = 20;
+/** Resync progress produces no events. */
 const RESYNC_AGE_MS: Millis = 5_000;
 const FIRST_PAUSE_MS: Millis = 500;
 const LONGEST_PAUSE_MS: Millis = 30_000;
-/** Time after which the program is proven, so that the pauses between tries begin short again. */
+/** The retry delay is reset once the process has run for this long. */
 const STEADY_MS: Millis = 10_000;
 
-interface Look {
+interface Query {
   readonly at: Millis;
   readonly answer: ReturnType<Drbd['look']>;
   open: boolean;
@@ -47,7 +47,7 @@ interface Progress {
   readonly began: Millis;
   readonly from: number;
   readonly done: number;
-  /** When it last went on. */
+  /** Time of the last progress. */
   readonly moved: Millis;
 }
 
@@ -59,25 +59,25 @@ export function createDrbdWatch(
 ): DrbdWatch {
   const listeners = new Set<() => void>();
   const progress = new Map<string, Progress>();
-  let last: Look | undefined;
-  /** Resources that have changed since the last look began: of the others it still holds. */
+  let last: Query | undefined;
+  /** Resources that have changed since the last query began. The cached result is still valid for the rest. */
   const changed = new Set<string>();
-  /** Whether changes are reported, so that the last answer holds until the next report. */
+  /** Whether events are arriving, so that the cached result is valid until the next one. */
   let following = false;
   let pauseNext = FIRST_PAUSE_MS;
-  let told = false;
-  /** Changes of which the listeners are about to be told. */
-  const together = new Set<string | undefined>();
+  let warned = false;
+  /** Changes that have not yet been reported to the listeners. */
+  const pending = new Set<string | undefined>();
 
-  /** `name`: the resource that has changed; undefined when it may be any. */
-  function tellAll(name?: string): void {
+  /** `name` is the resource that changed, or undefined if any resource may have. */
+  function notifyAll(name?: string): void {
     outdate(name);
-    const isFirst = together.size === 0;
-    together.add(name);
+    const isFirst = pending.size === 0;
+    pending.add(name);
     if (!isFirst) return;
-    clock.after(TOGETHER_MS, () => {
-      for (const one of together) outdate(one);
-      together.clear();
+    clock.after(DEBOUNCE_MS, () => {
+      for (const one of pending) outdate(one);
+      pending.clear();
       for (const listener of [...listeners]) listener();
     });
   }
@@ -93,35 +93,35 @@ export function createDrbdWatch(
       { file: 'drbdsetup', args: ['events2'], env },
       (line) => {
         following = true;
-        tellAll(/ name:(\S+)/.exec(line)?.[1]);
+        notifyAll(/ name:(\S+)/.exec(line)?.[1]);
       },
       (how) => {
         following = false;
-        tellAll();
+        notifyAll();
         if (clock.now() - began >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
-        if (!told) log.warn({ how }, 'DRBD reports no changes any more; its resources are looked at instead');
-        told = true;
+        if (!warned) log.warn({ how }, 'DRBD event stream ended; polling the resources instead');
+        warned = true;
         clock.after(pauseNext, follow);
         pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
       },
     );
   }
 
-  /** Whether the answer still holds; one that is on its way serves all who ask meanwhile. */
-  function isCurrent({ at, open }: Look): boolean {
+  /** Whether the cached result is valid. Concurrent callers share a query that is in progress. */
+  function isCurrent({ at, open }: Query): boolean {
     if (open) return true;
     return following && (progress.size === 0 || clock.now() - at < RESYNC_AGE_MS);
   }
 
-  async function lookAtAll(name: string): ReturnType<Drbd['look']> {
+  async function queryAll(name: string): ReturnType<Drbd['look']> {
     if (last !== undefined && isCurrent(last) && !changed.has(name)) return last.answer;
     changed.clear();
-    const asked: Look = { at: clock.now(), answer: drbd.look(), open: true };
-    last = asked;
-    const answer = await asked.answer;
-    asked.open = false;
+    const query: Query = { at: clock.now(), answer: drbd.look(), open: true };
+    last = query;
+    const answer = await query.answer;
+    query.open = false;
     if ('problem' in answer) {
-      if (last === asked) last = undefined;
+      if (last === query) last = undefined;
     } else note(answer);
     return answer;
   }
@@ -144,7 +144,7 @@ export function createDrbdWatch(
   follow();
   return {
     async look(name) {
-      const all = await lookAtAll(name);
+      const all = await queryAll(name);
       return 'problem' in all ? all : all.find((resource) => resource.name === name);
     },
     pace(name) {

@@ -1,4 +1,4 @@
-/** Additions of the ip type to the OCF agent IPaddr2: the link of the interface is checked, and a stop can wait. */
+/** Extends the OCF agent IPaddr2 with link monitoring and an optional delay after a stop. */
 import { parseDuration } from '#src/config/duration.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
@@ -8,22 +8,22 @@ import { ipOf } from './addresses.ts';
 import { isOn } from './attribute-kinds.ts';
 import { given } from './mapped-type.ts';
 
-/** How long an interface that the start has switched on may take to find its link. */
-const LINK_PATIENCE_MS: Millis = 5_000;
-const LOOK_AGAIN_MS: Millis = 200;
+/** How long to wait for a link on an interface that the start has brought up. */
+const LINK_TIMEOUT_MS: Millis = 5_000;
+const POLL_MS: Millis = 200;
 
 /** The same agent with `monitor_link` and `sleeptime`. */
 export function withLink(agent: Agent): Agent {
   return {
     ...agent,
     start: async (operation) => {
-      const before = linkCounts(operation) ? ((await readInterfaces(operation)) ?? []) : [];
+      const before = monitorsLink(operation) ? ((await readInterfaces(operation)) ?? []) : [];
       const result = await agent.start(operation);
-      if (result.ok) return linkCounts(operation) ? startedWithLink(operation, before) : result;
+      if (result.ok) return monitorsLink(operation) ? startedWithLink(operation, before) : result;
       if (!result.reason.includes('[findif]')) return result;
-      // IPaddr2 says no more than that its search for an interface failed.
+      // IPaddr2 reports only that its interface lookup failed.
       const ip = addressOf(operation) ?? '';
-      const why = `no interface of this node is in the network of ${ip} (or the one of prefer_interface is missing)`;
+      const why = `this node has no interface in the network of ${ip} (or prefer_interface names a missing interface)`;
       return { ...result, reason: `${why}: ${result.reason}` };
     },
     stop: async (operation) => {
@@ -39,19 +39,19 @@ export function withLink(agent: Agent): Agent {
     },
     monitor: async (operation, depth) => {
       const result = await agent.monitor(operation, depth);
-      // Which node has the address is another question than whether its link is up.
-      if (result.status !== 'running' || !linkCounts(operation) || operation.probe === true) return result;
+      // A probe only locates the address, so the link state is irrelevant.
+      if (result.status !== 'running' || !monitorsLink(operation) || operation.probe === true) return result;
       const problem = await linkProblem(operation, await interfaceOf(operation));
       return problem === '' ? result : { status: 'failed', reason: problem };
     },
   };
 }
 
-function linkCounts({ resource }: Operation): boolean {
+function monitorsLink({ resource }: Operation): boolean {
   return isOn(resource.attributes['monitor_link'], true);
 }
 
-/** Fails the start without a link, as the monitor would at once: the service goes where the address can be reached. */
+/** Fails the start if there is no link, so that the service moves to a node where the address is reachable. */
 async function startedWithLink(operation: Operation, before: readonly Interface[]): Promise<OperationResult> {
   const { clock } = operation.ports;
   const began = clock.now();
@@ -60,23 +60,23 @@ async function startedWithLink(operation: Operation, before: readonly Interface[
     const problem = await linkProblem(operation, found);
     if (problem === '') return { ok: true };
     const wasUp = before.some(({ name, flags }) => name === found?.name && flags.includes('UP'));
-    if (wasUp || clock.now() - began >= LINK_PATIENCE_MS || operation.cancel.aborted)
+    if (wasUp || clock.now() - began >= LINK_TIMEOUT_MS || operation.cancel.aborted)
       return { ok: false, reason: problem, timedOut: false };
-    await pause(clock, LOOK_AGAIN_MS, operation.cancel);
+    await pause(clock, POLL_MS, operation.cancel);
   }
 }
 
-/** Problem with the link, in words; empty without one, or if unknown. Of a bridge, the ports out of the host count. */
+/** Returns the link problem, or an empty string if none is known. For a bridge, the uplink ports are checked. */
 async function linkProblem(operation: Operation, found: Interface | undefined): Promise<string> {
   if (found === undefined) return '';
   const ip = addressOf(operation);
   if (found.addresses.some((one) => one.ip === ip && one.refused))
-    return `another host on the network of ${found.name} has ${ip}, so this one does not use it`;
-  if (!found.flags.includes('LOWER_UP')) return `the interface ${found.name} has no link`;
+    return `${ip} is disabled because another host on the network of ${found.name} already uses it`;
+  if (!found.flags.includes('LOWER_UP')) return `interface ${found.name} has no link`;
   return lookAtPorts(operation.ports.files, found.name);
 }
 
-/** Interface that has the address; undefined when none has it, or nobody can tell. */
+/** Returns the interface that has the address, or undefined if there is none or the query failed. */
 async function interfaceOf(operation: Operation): Promise<Interface | undefined> {
   const ip = addressOf(operation);
   return (await readInterfaces(operation))?.find(({ addresses }) => addresses.some((one) => one.ip === ip));

@@ -1,4 +1,4 @@
-/** The ip type: an address that moves with its service, by the OCF agent IPaddr2. */
+/** The ip type: a floating address, managed by the OCF agent IPaddr2. */
 import { canonicalIp, ipv4Bits, unusableIp } from '#src/config/address.ts';
 import type { AttributeFinding } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
@@ -11,34 +11,34 @@ export const IP: MappedType = {
   summary: 'An IPv4 or IPv6 address.',
   agent: 'heartbeat:IPaddr2',
   attributes: [
-    attribute('address', 'The address, with or without the length of its network: 10.0.0.5/24, fd00::5/64.', {
+    attribute('address', 'IP address with an optional prefix length, such as 10.0.0.5/24 or fd00::5/64.', {
       shapes: 'ip',
       required: true,
       unique: true,
       uniqueKey: (value) => ipOf(value) ?? value,
     }),
-    attribute('family', 'inet, inet6 or auto; must fit the address.', {
+    attribute('family', 'Address family: inet, inet6 or auto. Must match the address.', {
       choices: ['auto', 'inet', 'inet6'],
       formerly: { ipv4: 'inet', ipv6: 'inet6' },
     }),
-    attribute(
-      'monitor_link',
-      'The address does not start, and has failed, where its interface has no link.',
-      {
-        type: 'boolean',
-        default: 'yes',
-      },
-    ),
+    attribute('monitor_link', 'Fail the start or the monitor if the interface has no link.', {
+      type: 'boolean',
+      default: 'yes',
+    }),
     attribute(
       'sleeptime',
-      'How long a stop waits after the address is gone. rgmanager waited 10 s by default.',
+      'How long a stop waits after removing the address. The default in rgmanager was 10 s.',
       {
         type: 'duration',
         default: '0',
         stretches: 'stop',
       },
     ),
-    passed('prefer_interface', 'nic', 'The interface. Without it the one whose network the address is in.'),
+    passed(
+      'prefer_interface',
+      'nic',
+      'Interface to use. Defaults to the interface in the same network as the address.',
+    ),
     ignored('disable_rdisc', 'rdisc is not used'),
     NFS_LOCK,
   ],
@@ -49,7 +49,7 @@ export const IP: MappedType = {
   review: reviewAddress,
 };
 
-/** The address without the length, in its canonical spelling. */
+/** Returns the address in canonical form, without the prefix length. */
 export function ipOf(address: string): string | undefined {
   return canonicalIp(address.trim().split('/')[0] ?? '');
 }
@@ -60,7 +60,7 @@ function lengthOf(address: string): string | undefined {
   return length.includes('.') ? String(bitsOf(length)) : length;
 }
 
-/** 24 for 255.255.255.0; undefined for what is no netmask. */
+/** Returns 24 for 255.255.255.0, and undefined for an invalid netmask. */
 function bitsOf(mask: string): number | undefined {
   const ip = canonicalIp(mask);
   if (ip === undefined) return undefined;
@@ -75,14 +75,14 @@ function reviewAddress(attributes: Attributes): readonly AttributeFinding[] {
   if (ip === undefined)
     return [wrong('address', `address must be an IP address, not "${address}"`, 'e.g. 10.0.0.5/24')];
   const why = unusableIp(ip);
-  if (why !== undefined) return [wrong('address', `${address} can't be used: ${why}`)];
+  if (why !== undefined) return [wrong('address', `cannot use ${address}: ${why}`)];
   const version = ip.includes(':') ? 'inet6' : 'inet';
   const longest = version === 'inet' ? 32 : 128;
   const length = lengthOf(address);
   if (length !== undefined && !(/^\d+$/.test(length) && Number(length) <= longest))
-    return [wrong('address', `the length of the network must be from 0 to ${longest} in "${address}"`)];
+    return [wrong('address', `the prefix length in "${address}" must be between 0 and ${longest}`)];
   const family = given(attributes, 'family') ?? 'auto';
   if (['inet', 'inet6'].includes(family) && family !== version)
-    return [wrong('family', `${address} is an address of family ${version}, not ${family}`)];
+    return [wrong('family', `${address} is an ${version} address, not ${family}`)];
   return [];
 }

@@ -1,11 +1,11 @@
-/** The few kinds of attributes that the tables of this folder are made of. */
+/** Attribute constructors for the tables in this directory. */
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import type { MappedAttribute } from './mapped-type.ts';
 
 type Rest = Partial<Omit<MappedAttribute, 'name' | 'doc'>>;
 
-/** An attribute of any kind; a string that may be absent unless `rest` says otherwise. */
+/** Creates an optional string attribute, unless `rest` overrides that. */
 export function attribute(name: string, doc: string, rest: Rest = {}): MappedAttribute {
   return {
     name,
@@ -24,54 +24,53 @@ export function passed(name: string, to: string, doc: string, rest: Rest = {}): 
   return attribute(name, doc, { to, ...rest });
 }
 
-/** A switch whose parameter takes `true` and `false`. */
+/** A boolean attribute whose parameter takes `true` or `false`. */
 export function flag(name: string, to: string, doc: string, fallback: 'yes' | 'no'): MappedAttribute {
   return attribute(name, doc, { type: 'boolean', to, default: fallback, convert: truth });
 }
 
-/** Attribute that is accepted without effect; `check` says why. */
+/** An attribute that has no effect. `picket check` reports the reason. */
 export function ignored(name: string, reason: string): MappedAttribute {
   return attribute(name, `Ignored: ${reason}.`, { ignored: reason });
 }
 
-/** Attribute that is accepted silently: rgmanager needed it, and here nothing depends on it. */
+/** An attribute that only rgmanager needed. It is accepted without a warning. */
 export function needless(name: string, why: string): MappedAttribute {
-  return attribute(name, `Without effect: ${why}.`);
+  return attribute(name, `Has no effect: ${why}.`);
 }
 
-/** Attribute that is an error: no agent of today supports it. */
+/** An attribute that no current agent supports. Using it is an error. */
 export function refused(name: string, reason: string, hint: string): MappedAttribute {
-  return attribute(name, `Refused: ${reason}; ${hint}.`, { refused: { reason, hint } });
+  return attribute(name, `Not supported: ${reason}; ${hint}.`, { refused: { reason, hint } });
 }
 
-/** Attribute for how long the operation may take; it can only extend the agent's own limit. */
+/** A timeout attribute. It can only extend the agent's own timeout. */
 export function patience(name: string, stretches: 'start' | 'stop', rest: Rest = {}): MappedAttribute {
-  return attribute(name, `How long a ${stretches} may take; makes the agent's own limit longer.`, {
+  return attribute(name, `Time allowed for a ${stretches}. Can only extend the agent's own timeout.`, {
     type: 'duration',
     stretches,
     ...rest,
   });
 }
 
-/** Name of the service, which rgmanager hands to agents this way. Picket knows it. */
-export const SERVICE_NAME: MappedAttribute = needless('service_name', 'Picket knows the service');
+/** rgmanager passes the service name to agents in this attribute. */
+export const SERVICE_NAME: MappedAttribute = needless('service_name', 'Picket supplies the service name');
 
 export const NFS_LOCK: MappedAttribute = ignored(
   'nfslock',
-  'locks of NFS 3 clients move with an nfsserver resource (its state folder on the shared file system)',
+  'NFSv3 locks move with an nfsserver resource, which keeps its state on the shared file system',
 );
 
 export const SELF_FENCE: MappedAttribute = ignored(
   'self_fence',
-  'a service whose stop fails is failed and starts nowhere until its node is fenced or an operator has cleaned up',
+  'after a failed stop, the service stays failed until its node is fenced or an operator has cleaned up',
 );
 
-/** `yes` and the like as `true`, the rest as `false`. */
+/** Converts `yes` and its synonyms to `true`, and any other value to `false`. */
 export function truth(value: string): string {
   return parseFlag(value) === true ? 'true' : 'false';
 }
 
-/** True when the switch is on. */
 export function isOn(value: string | undefined, fallback: boolean): boolean {
   return value === undefined ? fallback : (parseFlag(value.trim()) ?? fallback);
 }

@@ -1,14 +1,14 @@
-/** Names of block devices in existing files, as programs take them. */
+/** Converts device specifications from rgmanager configurations to paths. */
 
 /**
- * `LABEL=data` as rgmanager's agents take it, and `-L data` as mount does, is the link that udev makes. The OCF agent
- * takes the first for a file name; with the second it would run no fsck and no check of a depth.
+ * Converts `LABEL=data` (rgmanager) and `-L data` (mount) to the udev symlink. The OCF agent would treat the first form
+ * as a file name, and would skip fsck and the deeper monitors with the second.
  */
 export function blockDevice(device: string): string {
   const [, kind = '', tag = ''] =
     /^(-L|-U|--label\b|--uuid\b|LABEL=|UUID=)[\s=]*(.+)$/.exec(device.trim()) ?? [];
   if (kind === '') return device;
-  // As systemd's udev writes names of links: encode_devnode_name() of libudev.
+  // This matches the encoding of encode_devnode_name() in libudev.
   const name = tag.replace(/[^\p{L}\p{N}#+\-.:=@_]/gu, (character) =>
     [...new TextEncoder().encode(character)]
       .map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`)

@@ -1,13 +1,13 @@
-/** Makes an agent from a table: the `ocf` type does the work, with the parameters that the table gives. */
+/** Creates an agent that maps attributes to parameters with a table and delegates to the `ocf` type. */
 import { parseDuration } from '#src/config/duration.ts';
 import type { Agent, AgentTiming, Operation } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { given, type MappedType, parametersOf } from './mapped-type.ts';
 
-/** Time for the agent itself, beside the time that an attribute gives to what it runs. */
-const ROOM_MS = 10_000;
+/** Allowance for the agent's own overhead, added to the timeout from an attribute. */
+const MARGIN_MS = 10_000;
 
-/** `ocf` is shared among the types: it remembers the agents' meta-data. */
+/** The types share `ocf` because it caches the agents' metadata. */
 export function createMapped(table: MappedType, ocf: Agent): Agent {
   const { review, hasLockspace } = table;
   const { objection } = ocf;
@@ -33,11 +33,11 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
   };
 }
 
-/** The same operation on the OCF agent's resource. */
+/** Translates the operation into one on the underlying OCF resource. */
 export function asOcf(table: MappedType, operation: Operation): Operation {
   const { name, attributes } = operation.resource;
   const parameters = Object.entries(parametersOf(table, attributes, name));
-  // The ocf type has attributes of its own; with this prefix a parameter may have any name.
+  // The prefix keeps parameter names from clashing with the attributes of the ocf type.
   const named = parameters.map(([parameter, value]) => [`param_${parameter}`, value]);
   const place = table.place?.(attributes);
   return {
@@ -56,7 +56,7 @@ function stretched(table: MappedType, own: AgentTiming, attributes: Attributes):
     table.attributes
       .filter(({ stretches }) => stretches === op)
       .map(({ name }) => parseDuration(given(attributes, name) ?? '', 'rgmanager'))
-      .reduce<number>((most, time) => Math.max(most, time === undefined ? 0 : time + ROOM_MS), least);
+      .reduce<number>((most, time) => Math.max(most, time === undefined ? 0 : time + MARGIN_MS), least);
   return {
     ...own,
     startTimeout: needed('start', own.startTimeout),

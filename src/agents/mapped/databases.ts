@@ -1,4 +1,4 @@
-/** Databases: mysql, postgres-8, and Oracle's; each by its OCF agent. */
+/** The database types: mysql, postgres-8 and the Oracle types. */
 import {
   attribute,
   doubtful,
@@ -12,7 +12,7 @@ import {
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 import { joined } from './servers.ts';
 
-const NAME = attribute('name', 'Its name.', { required: true });
+const NAME = attribute('name', 'Name of the resource.', { required: true });
 
 export const MYSQL: MappedType = {
   type: 'mysql',
@@ -21,17 +21,17 @@ export const MYSQL: MappedType = {
   agent: 'heartbeat:mysql',
   attributes: [
     NAME,
-    passed('config_file', 'config', 'The configuration; by default that of the distribution.', {
+    passed('config_file', 'config', "Configuration file. Defaults to the distribution's file.", {
       type: 'path',
     }),
-    passed('datadir', 'datadir', 'The folder of the data; by default /var/lib/mysql.', { type: 'path' }),
-    passed('socket', 'socket', 'By default that of the distribution.', { type: 'path' }),
-    passed('pid_file', 'pid', 'By default that of the distribution.', { type: 'path' }),
-    passed('log_error', 'log', 'By default that of the distribution.', { type: 'path' }),
-    passed('user', 'user', 'The user it runs as; by default mysql.'),
-    passed('binary', 'binary', 'mysqld_safe; by default that in the path.', { type: 'path' }),
-    attribute('listen_address', 'The address on which it listens.', { shapes: 'additional_parameters' }),
-    attribute('mysqld_options', 'More options for it.', { shapes: 'additional_parameters' }),
+    passed('datadir', 'datadir', 'Data directory. Defaults to /var/lib/mysql.', { type: 'path' }),
+    passed('socket', 'socket', "Unix socket. Defaults to the distribution's path.", { type: 'path' }),
+    passed('pid_file', 'pid', "PID file. Defaults to the distribution's path.", { type: 'path' }),
+    passed('log_error', 'log', "Error log. Defaults to the distribution's path.", { type: 'path' }),
+    passed('user', 'user', 'User to run the server as. Defaults to mysql.'),
+    passed('binary', 'binary', 'Path to mysqld_safe. By default, PATH is searched.', { type: 'path' }),
+    attribute('listen_address', 'Address to listen on.', { shapes: 'additional_parameters' }),
+    attribute('mysqld_options', 'Additional options for mysqld.', { shapes: 'additional_parameters' }),
     patience('startup_wait', 'start'),
     patience('shutdown_wait', 'stop'),
     SERVICE_NAME,
@@ -49,8 +49,8 @@ export const MYSQL: MappedType = {
       : [
           doubtful(
             'config_file',
-            'datadir, socket and log of the configuration file do not count: the agent gives its own',
-            'write datadir="..." (and socket, pid_file, log_error) where they differ from the distribution’s',
+            'the agent overrides the datadir, socket and log settings in the configuration file',
+            "set datadir, socket, pid_file and log_error if they differ from the distribution's defaults",
           ),
         ],
 };
@@ -58,37 +58,46 @@ export const MYSQL: MappedType = {
 export const POSTGRES: MappedType = {
   type: 'postgres-8',
   primary: 'name',
-  summary: 'PostgreSQL, of any version. Its check asks the database.',
+  summary: 'Any version of PostgreSQL. The monitor queries the database.',
   agent: 'heartbeat:pgsql',
   attributes: [
     NAME,
     passed(
       'config_file',
       'config',
-      'The configuration; by default postgresql.conf in the folder of the data.',
+      'Configuration file. Defaults to postgresql.conf in the data directory.',
       {
         type: 'path',
       },
     ),
-    attribute('pgdata', 'The folder of the data; by default that of config_file, else /var/lib/pgsql/data.', {
-      shapes: 'pgdata',
+    attribute(
+      'pgdata',
+      'Data directory. Defaults to the directory of config_file, or else /var/lib/pgsql/data.',
+      {
+        shapes: 'pgdata',
+        type: 'path',
+      },
+    ),
+    passed('pgctl', 'pgctl', 'Path to pg_ctl, such as /usr/lib/postgresql/15/bin/pg_ctl on Debian.', {
       type: 'path',
     }),
-    passed('pgctl', 'pgctl', 'pg_ctl of the version, e.g. /usr/lib/postgresql/15/bin/pg_ctl on Debian.', {
+    passed('psql', 'psql', 'Path to the matching version of psql.', { type: 'path' }),
+    passed('pgport', 'pgport', 'Port that the monitor connects to. Defaults to 5432.', { type: 'integer' }),
+    passed('socketdir', 'socketdir', 'Socket directory, if the configuration file sets one.', {
       type: 'path',
     }),
-    passed('psql', 'psql', 'psql of the version.', { type: 'path' }),
-    passed('pgport', 'pgport', 'The port that the check asks; by default 5432.', { type: 'integer' }),
-    passed('socketdir', 'socketdir', 'The folder of its socket, where the configuration names it.', {
-      type: 'path',
-    }),
-    passed('postmaster_user', 'pgdba', 'The user it runs as.', { default: 'postgres' }),
-    passed('postmaster_options', 'start_opt', 'More options for it.'),
+    passed('postmaster_user', 'pgdba', 'User to run the server as.', { default: 'postgres' }),
+    passed('postmaster_options', 'start_opt', 'Additional options for the server.'),
     patience('startup_wait', 'start'),
-    passed('shutdown_wait', 'stop_escalate', 'Seconds from a fast to an immediate stop.', {
-      type: 'integer',
-      stretches: 'stop',
-    }),
+    passed(
+      'shutdown_wait',
+      'stop_escalate',
+      'Seconds before a fast shutdown escalates to an immediate one.',
+      {
+        type: 'integer',
+        stretches: 'stop',
+      },
+    ),
     SERVICE_NAME,
   ],
   derived: {
@@ -99,19 +108,19 @@ export const POSTGRES: MappedType = {
 
 const ORACLE_HOME = passed('home', 'home', 'ORACLE_HOME.', { type: 'path', required: true });
 const ORACLE_USER = passed('user', 'user', 'The owner of the installation.', { required: true });
-const LOCKFILE = needless('lockfile', 'Picket never runs two operations of a resource at once');
+const LOCKFILE = needless('lockfile', 'Picket never runs concurrent operations on a resource');
 
 export const ORAINSTANCE: MappedType = {
   type: 'orainstance',
   primary: 'name',
-  summary: 'An instance of an Oracle database, without its listeners.',
+  summary: 'An Oracle database instance, without its listeners.',
   agent: 'heartbeat:oracle',
   attributes: [
     passed('name', 'sid', 'The SID.', { required: true }),
     ORACLE_USER,
     ORACLE_HOME,
-    passed('shutdown_method', 'shutdown_method', 'immediate, or checkpoint/abort.'),
-    refused('listeners', 'the agent starts no listeners', 'write an <oralistener .../> for each'),
+    passed('shutdown_method', 'shutdown_method', 'Shutdown method: immediate or checkpoint/abort.'),
+    refused('listeners', 'the agent does not start listeners', 'add an <oralistener .../> for each listener'),
     needless('tns_admin', 'only listeners need it'),
     LOCKFILE,
     SERVICE_NAME,
@@ -121,25 +130,31 @@ export const ORAINSTANCE: MappedType = {
 export const ORALISTENER: MappedType = {
   type: 'oralistener',
   primary: 'name',
-  summary: 'A listener of an Oracle database.',
+  summary: 'An Oracle database listener.',
   agent: 'heartbeat:oralsnr',
   attributes: [
-    passed('name', 'listener', 'The listener.', { required: true }),
+    passed('name', 'listener', 'Name of the listener.', { required: true }),
     passed(
       'sid',
       'sid',
-      'The SID of the database that the check asks it for; must be given, or stand around it. rgmanager needed none.',
+      'SID of the database that the monitor checks. Required unless inherited from an enclosing orainstance. rgmanager did not need it.',
       { inherit: 'orainstance%name' },
     ),
     ORACLE_USER,
     ORACLE_HOME,
-    passed('tns_admin', 'tns_admin', 'The folder of listener.ora and tnsnames.ora.', { type: 'path' }),
+    passed('tns_admin', 'tns_admin', 'Directory containing listener.ora and tnsnames.ora.', { type: 'path' }),
     LOCKFILE,
     SERVICE_NAME,
   ],
   review: (attributes) =>
     given(attributes, 'sid') === undefined
-      ? [wrong('sid', 'attribute "sid" is missing', 'write the SID of the database that the listener serves')]
+      ? [
+          wrong(
+            'sid',
+            'attribute "sid" is missing',
+            'specify the SID of the database that the listener serves',
+          ),
+        ]
       : [],
 };
 
@@ -151,41 +166,41 @@ const DB_ATTRIBUTES: readonly MappedAttribute[] = [
   SERVICE_NAME,
 ];
 
-const LOST_PARTS = 'rgmanager started Enterprise Manager and iSQL*Plus as well, which no agent does';
-const BASE_ONLY = 'write type="base", and a <script .../> for the rest if you need it';
+const LOST_PARTS = 'rgmanager also started Enterprise Manager and iSQL*Plus, but Picket does not';
+const BASE_ONLY = 'set type="base", and add a <script .../> for any other components you need';
 
 /** The first part of oracledb, with all its attributes. */
 export const ORACLEDB_LISTENER: MappedType = {
   type: 'oracledb',
   primary: 'name',
-  summary: 'An Oracle database: its listener, then the instance.',
+  summary: 'An Oracle database. The listener starts first, then the instance.',
   agent: 'heartbeat:oralsnr',
   attributes: [
     ...DB_ATTRIBUTES,
-    passed('listener_name', 'listener', 'The listener; by default LISTENER.'),
-    passed('tns_admin', 'tns_admin', 'The folder of listener.ora and tnsnames.ora.', { type: 'path' }),
+    passed('listener_name', 'listener', 'Name of the listener. Defaults to LISTENER.'),
+    passed('tns_admin', 'tns_admin', 'Directory containing listener.ora and tnsnames.ora.', { type: 'path' }),
     attribute(
       'type',
-      'base, also with a version (base-11g). What rgmanager started beyond it, by default too, is not started.',
+      'Installation type: base, optionally with a version (base-11g). Other components are not started, including those that rgmanager started by default.',
     ),
     refused(
       'vhost',
-      'the agents take no host name',
+      'the agents do not accept a host name',
       'set HOST in listener.ora to the address of the service',
     ),
   ],
   review: (attributes) => {
     const type = given(attributes, 'type')?.toLowerCase();
     if (type === undefined) {
-      const lost = `without type ${LOST_PARTS}`;
+      const lost = `without a type, ${LOST_PARTS}`;
       return [doubtful('type', lost, BASE_ONLY)];
     }
     if (/^base(?:-\d+[a-z]?)?$/.test(type)) return [];
     // The default under rgmanager; its tools wrote `10g`.
     if (/^(?:(?:base-)?em(?:-\d+[a-z]?)?|\d+[a-z]?)$/.test(type))
-      return [doubtful('type', `with type "${type}" ${LOST_PARTS}`, BASE_ONLY)];
-    const message = `type "${type}" has parts (the application server) that no agent starts`;
-    return [wrong('type', message, 'write type="base", and a <script .../> for the rest')];
+      return [doubtful('type', `with type "${type}", ${LOST_PARTS}`, BASE_ONLY)];
+    const message = `type "${type}" includes the application server, which no agent can start`;
+    return [wrong('type', message, 'set type="base", and add a <script .../> for the other components')];
   },
 };
 

@@ -1,6 +1,6 @@
 /**
- * Addition of nfsclient to the OCF agent exportfs: with `unlock_on_stop` the kernel gives up the locks of all clients
- * on the whole file system, so only the stop of its last export does that. Other services may export from it as well.
+ * Extends the OCF agent exportfs. With `unlock_on_stop`, the kernel releases all client locks on the whole file system.
+ * Other services may export the same file system, so the locks are released only when its last export stops.
  */
 
 import { failedByHost } from '#src/agents/outcome-messages.ts';
@@ -10,7 +10,7 @@ import { isWithin, type Mount, readMounts } from './mount-table.ts';
 /** Exports of this host, one line for each client: `/srv/a 10.0.0.0/24(rw,...)`; exportfs(8). */
 const EXPORTS = '/var/lib/nfs/etab';
 
-/** The same agent, whose stop leaves locks alone that others may have. */
+/** Wraps the agent so that a stop preserves the locks of other exports. */
 export function sparingLocks(agent: Agent): Agent {
   return {
     ...agent,
@@ -24,7 +24,7 @@ export function sparingLocks(agent: Agent): Agent {
   };
 }
 
-/** Whether the file system has another export: of another folder, or to another client. */
+/** Whether the file system has another export, for a different directory or client. */
 async function isShared({ resource, ports }: Operation): Promise<boolean> {
   const { path = '', target = '' } = resource.attributes;
   const bytes = await ports.files.read(EXPORTS);

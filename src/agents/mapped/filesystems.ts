@@ -1,4 +1,4 @@
-/** File systems: fs, clusterfs, gfs2, netfs, bind-mount, btrfs; all by the OCF agent Filesystem. */
+/** The types based on the OCF agent Filesystem: fs, clusterfs, gfs2, netfs, bind-mount and btrfs. */
 import type { AttributeFinding } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import {
@@ -18,9 +18,9 @@ import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 
 const AGENT = 'heartbeat:Filesystem';
 
-const NAME = attribute('name', 'Its name.', { required: true });
+const NAME = attribute('name', 'Name of the resource.', { required: true });
 
-const MOUNTPOINT = passed('mountpoint', 'directory', 'Where it is mounted; made if it is missing.', {
+const MOUNTPOINT = passed('mountpoint', 'directory', 'Mount point. Created if it does not exist.', {
   type: 'path',
   required: true,
   unique: true,
@@ -36,14 +36,14 @@ const DEVICE = passed('device', 'device', 'The block device, or `LABEL=...` or `
   convert: blockDevice,
 });
 
-const OPTIONS = passed('options', 'options', 'Options for mount, as behind `-o`.');
+const OPTIONS = passed('options', 'options', 'Mount options, as for `mount -o`.');
 
-/** `safe` ends those who use the mount point; `true` would end all users of the file system, wherever it is mounted. */
+/** `safe` kills only users of the mount point. `true` would kill users of any mount of the file system. */
 const FORCE_UNMOUNT: MappedAttribute = {
   ...flag(
     'force_unmount',
     'force_unmount',
-    'At a stop, processes that use it get SIGTERM and then SIGKILL. Without it the stop fails while it is in use.',
+    'On stop, send SIGTERM and then SIGKILL to processes that use the mount. Otherwise, the stop fails while the mount is in use.',
     'no',
   ),
   convert: (value) => (isOn(value, false) ? 'safe' : 'false'),
@@ -55,27 +55,27 @@ const COMMON: readonly MappedAttribute[] = [
   NFS_LOCK,
   attribute(
     'fsid',
-    'Number of the file system for NFS clients; `nfsexport` and `nfsclient` inside take it over.',
+    'File system ID for NFS clients. Nested `nfsexport` and `nfsclient` resources inherit it.',
   ),
   ignored(
     'nfsrestart',
-    'put an nfsserver resource around the nfsclients: its stop lets go of the file system',
+    'nest the nfsclient resources in an nfsserver resource, which releases the file system when it stops',
   ),
-  ignored('quick_status', 'the check is a look into the list of mounts anyway'),
-  ignored('use_findmnt', 'the check reads /proc/mounts'),
-  ignored('nfs_client_cache', 'each check reads the list of exports again'),
-  ignored('active_monitor', 'write <action name="status" depth="20" interval="60s"/> for a test that writes'),
+  ignored('quick_status', 'the monitor only reads the mount table'),
+  ignored('use_findmnt', 'the monitor reads /proc/mounts'),
+  ignored('nfs_client_cache', 'the monitor always rereads the export list'),
+  ignored('active_monitor', 'add <action name="status" depth="20" interval="60s"/> for a write test'),
 ];
 
 const CLUSTER_ATTRIBUTES: readonly MappedAttribute[] = [
   NAME,
   MOUNTPOINT,
   DEVICE,
-  passed('fstype', 'fstype', 'gfs2 or ocfs2.', { default: 'gfs2', anyCase: true }),
+  passed('fstype', 'fstype', 'File system type: gfs2 or ocfs2.', { default: 'gfs2', anyCase: true }),
   OPTIONS,
   {
     ...FORCE_UNMOUNT,
-    doc: 'When the last service here that uses it stops, processes that use it get SIGTERM and then SIGKILL. Without it the stop fails while GFS2 is in use; OCFS2, and GFS2 under dlm_controld, stay mounted.',
+    doc: 'When the last local service that uses the mount stops, send SIGTERM and then SIGKILL to processes that use it. Otherwise, the stop fails while GFS2 is in use; OCFS2, and GFS2 under dlm_controld, stay mounted.',
   },
   ...COMMON,
 ];
@@ -83,32 +83,29 @@ const CLUSTER_ATTRIBUTES: readonly MappedAttribute[] = [
 export const FS: MappedType = {
   type: 'fs',
   primary: 'name',
-  summary: 'A file system that one node mounts at a time.',
+  summary: 'A file system that is mounted on one node at a time.',
   agent: AGENT,
   attributes: [
     NAME,
     MOUNTPOINT,
     DEVICE,
-    passed('fstype', 'fstype', 'ext4, xfs ...; without it mount finds out.', { anyCase: true }),
+    passed('fstype', 'fstype', 'File system type, such as ext4 or xfs. Detected automatically by default.', {
+      anyCase: true,
+    }),
     OPTIONS,
     FORCE_UNMOUNT,
-    passed(
-      'force_fsck',
-      'run_fsck',
-      'Whether fsck runs before every mount, also where a journal makes it needless.',
-      {
-        type: 'boolean',
-        default: 'no',
-        convert: (value) => (isOn(value, false) ? 'force' : 'auto'),
-      },
-    ),
+    passed('force_fsck', 'run_fsck', 'Run fsck before every mount, even on a journaling file system.', {
+      type: 'boolean',
+      default: 'no',
+      convert: (value) => (isOn(value, false) ? 'force' : 'auto'),
+    }),
     ...COMMON,
   ],
   review: (attributes) => {
     const fstype = given(attributes, 'fstype');
     if (fstype === undefined || !['gfs', 'gfs2', 'ocfs2', 'nfs', 'nfs4', 'cifs'].includes(fstype)) return [];
     const better = ['gfs', 'gfs2', 'ocfs2'].includes(fstype) ? 'clusterfs' : 'netfs';
-    return [wrong('fstype', `${fstype} is no file system of one node`, `write <${better} .../>`)];
+    return [wrong('fstype', `${fstype} is not a local file system`, `use <${better} .../>`)];
   },
 };
 
@@ -116,14 +113,14 @@ export const CLUSTERFS: MappedType = {
   type: 'clusterfs',
   primary: 'name',
   summary:
-    'A cluster file system. Several services of a node may use it: it is unmounted after the last one.',
+    'A cluster file system. Several services on a node can share it, and it is unmounted when the last one stops.',
   agent: AGENT,
   attributes: CLUSTER_ATTRIBUTES,
   review: reviewClusterType,
   hasLockspace: isGfs2,
 };
 
-export const GFS2: MappedType = { ...CLUSTERFS, type: 'gfs2', summary: 'The same as clusterfs.' };
+export const GFS2: MappedType = { ...CLUSTERFS, type: 'gfs2', summary: 'Alias for clusterfs.' };
 
 export const BTRFS: MappedType = {
   type: 'btrfs',
@@ -134,9 +131,9 @@ export const BTRFS: MappedType = {
   attributes: [
     NAME,
     MOUNTPOINT,
-    // Subvolumes have their device in common.
+    // Subvolumes share a device.
     { ...DEVICE, unique: false },
-    attribute('fstype', 'btrfs; nothing else.', { default: 'btrfs', anyCase: true }),
+    attribute('fstype', 'Must be btrfs.', { default: 'btrfs', anyCase: true }),
     OPTIONS,
     FORCE_UNMOUNT,
     ...COMMON,
@@ -144,19 +141,25 @@ export const BTRFS: MappedType = {
   review: (attributes) =>
     (given(attributes, 'fstype') ?? 'btrfs') === 'btrfs'
       ? []
-      : [wrong('fstype', 'fstype can only be btrfs here', 'write <fs .../> for other file systems')],
+      : [
+          wrong(
+            'fstype',
+            'fstype must be btrfs for this resource type',
+            'use <fs .../> for other file systems',
+          ),
+        ],
 };
 
 export const BIND_MOUNT: MappedType = {
   type: 'bind-mount',
   primary: 'name',
-  summary: 'A folder that appears at a second place.',
+  summary: 'A bind mount, which makes a directory available at a second path.',
   agent: AGENT,
   fixed: { fstype: 'none', options: 'bind' },
   attributes: [
     NAME,
     MOUNTPOINT,
-    passed('source', 'device', 'The folder that is to appear there.', { type: 'path', required: true }),
+    passed('source', 'device', 'Directory to mount.', { type: 'path', required: true }),
     FORCE_UNMOUNT,
     SELF_FENCE,
   ],
@@ -167,22 +170,28 @@ const NETWORK_TYPES = ['nfs', 'nfs4', 'cifs'];
 export const NETFS: MappedType = {
   type: 'netfs',
   primary: 'name',
-  summary: 'A file system of a server: NFS or CIFS.',
+  summary: 'An NFS or CIFS mount.',
   agent: AGENT,
   attributes: [
     NAME,
     MOUNTPOINT,
-    attribute('host', 'The server: a name or an address.', { required: true, shapes: 'device' }),
-    attribute('export', 'The folder that the server exports, or the name of the share.', {
+    attribute('host', 'Host name or address of the server.', { required: true, shapes: 'device' }),
+    attribute('export', 'Exported directory (NFS) or share name (CIFS).', {
       shapes: 'device',
       required: true,
     }),
-    passed('fstype', 'fstype', 'nfs, nfs4 or cifs.', { default: 'nfs', choices: NETWORK_TYPES }),
+    passed('fstype', 'fstype', 'File system type: nfs, nfs4 or cifs.', {
+      default: 'nfs',
+      choices: NETWORK_TYPES,
+    }),
     OPTIONS,
     FORCE_UNMOUNT,
-    attribute('no_unmount', 'It stays mounted when the service stops.', { type: 'boolean', default: 'no' }),
+    attribute('no_unmount', 'Leave the file system mounted when the service stops.', {
+      type: 'boolean',
+      default: 'no',
+    }),
     SELF_FENCE,
-    ignored('use_findmnt', 'the check reads /proc/mounts'),
+    ignored('use_findmnt', 'the monitor reads /proc/mounts'),
   ],
   derived: { device: networkDevice },
   review: (attributes) => {
@@ -194,20 +203,20 @@ export const NETFS: MappedType = {
       findings.push(
         doubtful(
           'options',
-          'a password stands in options',
-          'write it into a file: options="credentials=/etc/..."',
+          'options contains a password',
+          'move the password to a file and set options="credentials=/etc/..."',
         ),
       );
     return findings;
   },
 };
 
-/** Whether a stop leaves the file system mounted: other nodes may have it mounted as well, so that does no harm. */
+/** Whether a stop leaves the file system mounted. This is safe because several nodes may mount it. */
 export function staysMounted(attributes: Attributes): boolean {
   return !isOn(attributes['force_unmount'], false);
 }
 
-/** As staysMounted, for netfs. */
+/** Like staysMounted, for netfs. */
 export function netStaysMounted(attributes: Attributes): boolean {
   return isOn(attributes['no_unmount'], false);
 }
@@ -216,12 +225,18 @@ function reviewClusterType(attributes: Attributes): readonly AttributeFinding[] 
   const fstype = given(attributes, 'fstype') ?? 'gfs2';
   if (fstype === 'gfs2' || fstype === 'ocfs2') return [];
   if (fstype === 'gfs')
-    return [wrong('fstype', 'no kernel of today has gfs', 'convert it to gfs2 and write fstype="gfs2"')];
-  const message = `${fstype} is no cluster file system: two nodes that mount it destroy it`;
-  return [wrong('fstype', message, 'write <fs .../>: it is mounted on one node at a time')];
+    return [
+      wrong(
+        'fstype',
+        'current kernels do not support gfs',
+        'convert the file system to gfs2 and set fstype="gfs2"',
+      ),
+    ];
+  const message = `${fstype} is not a cluster file system, and mounting it on two nodes would corrupt it`;
+  return [wrong('fstype', message, 'use <fs .../>, which is mounted on one node at a time')];
 }
 
-/** `server:/export`, or `//server/share` for CIFS; an IPv6 address in brackets. */
+/** Returns `server:/export`, with an IPv6 address in brackets, or `//server/share` for CIFS. */
 function networkDevice(attributes: Attributes): string | undefined {
   const host = given(attributes, 'host');
   const path = given(attributes, 'export');

@@ -1,31 +1,31 @@
-/** What the kernel tells of the GFS2 that are mounted here. Nothing of it needs a lock, so it is told also while they stand still. */
+/** Reads the state of GFS2 mounts from the kernel. This takes no locks, so it works while a file system is blocked. */
 import type { Operation } from '../agent.ts';
 import { readMounts } from './mount-table.ts';
 import { folderOf } from './unmounting.ts';
 
-/** A folder for each GFS2 that is mounted, by its lock table. */
-const FOLDER = '/sys/fs/gfs2';
+/** Contains one directory per GFS2 mount, named after its lock table. */
+const SYSFS_DIRECTORY = '/sys/fs/gfs2';
 
 export interface Gfs2Mount {
   readonly path: string;
-  /** Whether the kernel has given it up on this host. */
+  /** Whether GFS2 has withdrawn from the file system on this host. */
   readonly withdrawn: boolean;
 }
 
-/** The GFS2 on the resource's mount point; undefined when none is there, or that can't be told. */
+/** Returns the GFS2 mount at the resource's mount point, or undefined if none can be found. */
 export async function gfs2Mount(operation: Operation): Promise<Gfs2Mount | undefined> {
   const { files } = operation.ports;
   const read = async (path: string): Promise<string> =>
     new TextDecoder().decode(await files.read(path).catch(() => undefined)).trim();
-  const names = await files.list(FOLDER).catch(() => []);
+  const names = await files.list(SYSFS_DIRECTORY).catch(() => []);
   if (names.length === 0) return undefined;
   const mounts = await readMounts(files).catch(() => []);
   const written = operation.resource.attributes['mountpoint']?.trim().replace(/\/+$/, '');
   const path = mounts.find((one) => one.path === written)?.path ?? (await folderOf(operation));
   const device = mounts.findLast((one) => one.path === path)?.device;
   for (const name of names) {
-    if ((await read(`${FOLDER}/${name}/id`)) !== device) continue;
-    return { path, withdrawn: (await read(`${FOLDER}/${name}/withdraw`)) === '1' };
+    if ((await read(`${SYSFS_DIRECTORY}/${name}/id`)) !== device) continue;
+    return { path, withdrawn: (await read(`${SYSFS_DIRECTORY}/${name}/withdraw`)) === '1' };
   }
   return undefined;
 }

@@ -1,11 +1,11 @@
 /**
- * Addition of GFS2 to the OCF agent Filesystem: a file system that stands still has not failed. Until a lost node is proven off, even a
- * look at its mount point may wait, and a recovery would stop every guest of the node that has survived.
+ * Extends the OCF agent Filesystem so that a blocked GFS2 is not treated as failed. Until a lost node is confirmed off,
+ * any access to the mount point may block, and a recovery would stop every guest on the surviving node.
  */
 import type { Agent } from '../agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
-/** The same agent. Whether it is mounted is read off the kernel's lists; a deeper check without an answer is no failure. */
+/** Wraps the agent to read the mount state from the kernel. An inconclusive deeper monitor is not a failure. */
 export function bearingStandstill(agent: Agent): Agent {
   return {
     ...agent,
@@ -14,7 +14,7 @@ export function bearingStandstill(agent: Agent): Agent {
       if (depth === 0) return { status: 'running', reason: '' };
       const result = await agent.monitor(operation, depth);
       if (result.status !== 'unknown') return result;
-      return { status: 'degraded', reason: `it is mounted, and may be waiting for a lock: ${result.reason}` };
+      return { status: 'degraded', reason: `mounted, but possibly waiting for a lock: ${result.reason}` };
     },
   };
 }

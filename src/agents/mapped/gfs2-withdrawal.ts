@@ -1,11 +1,11 @@
 /**
- * Addition of GFS2 to the OCF agent Filesystem: notices when the kernel has given the file system up on this host. GFS2 withdraws after an
- * error of the disk or of its own data. The mount is still listed then, all access fails, and an unmount never ends.
+ * Extends the OCF agent Filesystem to detect a GFS2 withdrawal, which follows a disk or metadata error. The mount is
+ * then still listed, but all access fails and an unmount hangs.
  */
 import type { Agent, Operation } from '../agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
-/** The same agent. A withdrawn file system has failed, and no stop waits for it. */
+/** Wraps the agent so that a withdrawn file system fails both the monitor and the stop immediately. */
 export function noticingWithdrawal(agent: Agent): Agent {
   return {
     ...agent,
@@ -27,5 +27,5 @@ export function noticingWithdrawal(agent: Agent): Agent {
 async function whyUnusable(operation: Operation): Promise<string | undefined> {
   const mount = await gfs2Mount(operation);
   if (mount?.withdrawn !== true) return undefined;
-  return `GFS2 has withdrawn from ${mount.path} after an error, which dmesg names: ${operation.nodeName} can't use it before a reset`;
+  return `GFS2 has withdrawn from ${mount.path} after an error (see dmesg). ${operation.nodeName} must be reset before it can use the file system again`;
 }

@@ -1,6 +1,6 @@
 /**
- * Additions of GFS2 to the OCF agent Filesystem. A mount that waits for the lock manager can't be killed, so what it needs is looked at
- * before.
+ * Extends the OCF agent Filesystem for GFS2. A mount that waits for the lock manager cannot be killed, so its
+ * requirements are checked first.
  */
 import { runProgram } from '#src/agents/environment.ts';
 import { isInstanceOn } from '#src/config/instances.ts';
@@ -11,12 +11,12 @@ import { given } from './mapped-type.ts';
 
 const NOT_CONFIGURED = 6;
 
-/** Whether the file system gets its locks from the kernel's lock manager: of the others, OCFS2 has its own. */
+/** Whether the file system uses DLM. OCFS2 has its own lock manager. */
 export function isGfs2(attributes: Attributes): boolean {
   return (given(attributes, 'fstype') ?? 'gfs2') === 'gfs2';
 }
 
-/** The same agent for GFS2 whose locks Picket leads: mounted only where this cluster may, and with locks that somebody answers. */
+/** Wraps the agent for GFS2 under Picket's DLM control. Verifies the lock settings and makes file locks local. */
 export function mountingGfs2(agent: Agent): Agent {
   return {
     ...agent,
@@ -31,21 +31,21 @@ export function mountingGfs2(agent: Agent): Agent {
   };
 }
 
-/** Without locks, two nodes that have it mounted destroy it. */
+/** Mounting on two nodes without locking corrupts the file system. */
 function whyUnlocked({ resource, service, nodeName }: Operation): string | undefined {
   const isAsked = given(resource.attributes, 'options')?.includes('lock_nolock') === true;
   return isAsked && isInstanceOn(service, nodeName)
-    ? 'lockproto=lock_nolock is for one node at a time, and this service runs on each'
+    ? 'lockproto=lock_nolock is safe on only one node at a time, but this service runs on every node'
     : undefined;
 }
 
 /**
- * Only dlm_controld answers a program that locks a part of a file: without it QEMU would wait for ever for the lock of its image. The
- * kernel can answer for this node alone.
+ * Only dlm_controld handles cluster-wide POSIX locks. Without it, QEMU would wait forever for the lock on its image, so
+ * `localflocks` makes the kernel handle them locally.
  */
 function optionsOf({ resource }: Operation): string {
-  const words = given(resource.attributes, 'options')?.split(',') ?? [];
-  return [...new Set([...words, 'localflocks'])].join(',');
+  const options = given(resource.attributes, 'options')?.split(',') ?? [];
+  return [...new Set([...options, 'localflocks'])].join(',');
 }
 
 interface Superblock {
@@ -54,40 +54,41 @@ interface Superblock {
   readonly table: string;
 }
 
-/** Undefined when nobody could read it here: then the mount tells why. */
+/** Returns undefined if the superblock is unreadable, in which case the mount reports the error. */
 async function superblock(operation: Operation): Promise<Superblock | undefined> {
   const outcome = await runProgram(operation, 'tunegfs2', ['-l', deviceOf(operation)]);
   return outcome.kind === 'exited' && outcome.code === 0 ? readSuperblock(outcome.stdout) : undefined;
 }
 
-/** `told`: by `tunegfs2 -l`. Undefined for text of another form. */
-export function readSuperblock(told: string): Superblock | undefined {
-  const field = (name: string): string => new RegExp(`^${name}: *(.*)$`, 'im').exec(told)?.[1]?.trim() ?? '';
+/** Parses the output of `tunegfs2 -l`. Returns undefined for an unknown format. */
+export function readSuperblock(output: string): Superblock | undefined {
+  const field = (name: string): string =>
+    new RegExp(`^${name}: *(.*)$`, 'im').exec(output)?.[1]?.trim() ?? '';
   const protocol = field('Lock protocol');
   return protocol === '' ? undefined : { protocol, table: field('Lock table') };
 }
 
-/** Why this cluster may not mount the file system, with the way out. */
+/** Returns the reason why this cluster must not mount the file system, and the remedy. */
 export function whyNotOurs(
   operation: Pick<Operation, 'resource' | 'clusterName'>,
   found: Superblock | undefined,
 ): string | undefined {
-  // Who writes these options knows better than the superblock.
+  // These mount options override the superblock.
   if (found === undefined || /lockproto|locktable/.test(operation.resource.attributes['options'] ?? ''))
     return undefined;
   const device = deviceOf(operation);
   const { clusterName } = operation;
   const name = found.table.split(':')[1] || operation.resource.name;
-  const change = `unmounted everywhere, tunegfs2 -o lockproto=lock_dlm,locktable=${clusterName}:${name} ${device} changes that`;
+  const change = `To change this, unmount it on all nodes and run tunegfs2 -o lockproto=lock_dlm,locktable=${clusterName}:${name} ${device}`;
   if (found.protocol !== 'lock_dlm')
-    return `the GFS2 on ${device} was made for one node alone (${found.protocol}): ${change}`;
+    return `the GFS2 file system on ${device} was created for a single node (${found.protocol}). ${change}`;
   const [cluster] = found.table.split(':');
   return cluster === clusterName
     ? undefined
-    : `the GFS2 on ${device} belongs to the cluster "${cluster}", not to "${clusterName}": ${change}`;
+    : `the GFS2 file system on ${device} belongs to cluster "${cluster}", not "${clusterName}". ${change}`;
 }
 
-/** Each node that mounts it needs a journal of its own. */
+/** Each node that mounts the file system needs its own journal. */
 async function withJournals(
   operation: Operation,
   result: Extract<OperationResult, { ok: false }>,
@@ -96,13 +97,13 @@ async function withJournals(
   const count = outcome.kind === 'exited' ? countJournals(outcome.stdout) : 0;
   if (count === 0) return result;
   const { mountpoint = '' } = operation.resource.attributes;
-  const more = `it has ${count} journal${count === 1 ? '' : 's'}, one for each node: gfs2_jadd -j 1 ${mountpoint}, where it is mounted, adds one`;
+  const more = `the file system has ${count} journal${count === 1 ? '' : 's'} and needs one per node. To add one, run gfs2_jadd -j 1 ${mountpoint} on a node where it is mounted`;
   return { ...result, reason: `${result.reason}; ${more}` };
 }
 
-/** `told`: by `gfs2_edit -p journals`. */
-export function countJournals(told: string): number {
-  return [...told.matchAll(/^journal\d+:/gm)].length;
+/** Parses the output of `gfs2_edit -p journals`. */
+export function countJournals(output: string): number {
+  return [...output.matchAll(/^journal\d+:/gm)].length;
 }
 
 function deviceOf({ resource }: Pick<Operation, 'resource'>): string {

@@ -1,6 +1,6 @@
 /**
- * Additions of shared volume groups to the OCF agent LVM-activate, which only uses lvmlockd: that runs before the first group is
- * activated here, and has given all its locks back after the last one.
+ * Extends the OCF agent LVM-activate, which uses lvmlockd but does not manage it. lvmlockd is started before the first
+ * shared volume group is activated, and releases all its locks after the last one is deactivated.
  */
 import { runProgram } from '#src/agents/environment.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
@@ -10,10 +10,10 @@ import { callSystemctl, systemctlReason } from '../systemctl.ts';
 import { groupOf } from './volumes.ts';
 
 const LOCKSPACES = '/sys/kernel/dlm';
-/** The lockspace of all volume groups; each has one of its own besides. */
+/** The global lockspace. Each volume group also has its own. */
 const GLOBAL = 'lvm_global';
 
-/** The same agent for groups whose locks Picket leads, with lvmlockd around them. */
+/** Wraps the agent to manage lvmlockd, for volume groups under Picket's DLM control. */
 export function withLvmlockd(agent: Agent): Agent {
   return {
     ...agent,
@@ -30,17 +30,17 @@ export function withLvmlockd(agent: Agent): Agent {
 
 async function begin(operation: Operation): Promise<string | undefined> {
   const outcome = await callSystemctl(operation, ['start', 'lvmlockd.service']);
-  if (outcome.kind === 'exited' && outcome.code === 0) return giveLocks(operation);
-  if (outcome.kind === 'cancelled') return 'cancelled';
+  if (outcome.kind === 'exited' && outcome.code === 0) return enableLocking(operation);
+  if (outcome.kind === 'cancelled') return 'canceled';
   const reason = systemctlReason(outcome, operation.timeout);
-  return `lvmlockd does not start: ${reason}; on Debian it is in the package lvm2-lockd`;
+  return `cannot start lvmlockd: ${reason}; on Debian, it is provided by the lvm2-lockd package`;
 }
 
 /**
- * Makes a volume group of one host one of lvmlockd, which only now can give locks. A group that another host claims (system id) is
- * refused by LVM. The result says why there are none; undefined also when nobody can tell: the agent does, then.
+ * Converts a local volume group to a shared one, which requires a running lvmlockd. LVM refuses if another host owns
+ * the group (system ID). Returns the reason for a failure. If the lock type is unreadable, the agent reports the error.
  */
-async function giveLocks(operation: Operation): Promise<string | undefined> {
+async function enableLocking(operation: Operation): Promise<string | undefined> {
   const { timeout, resource } = operation;
   const group = groupOf(resource.attributes, resource.name);
   const run = (file: string, ...args: readonly string[]): Promise<CommandOutcome> =>
@@ -51,18 +51,18 @@ async function giveLocks(operation: Operation): Promise<string | undefined> {
   };
   if (!(await hasNone())) return undefined;
   const given = await run('vgchange', '--lock-type', 'dlm', '--', group);
-  // Its exit code tells nothing: 0 when lvmlockd refused, another one when another node was faster.
+  // The exit code is unreliable: 0 if lvmlockd refused, and nonzero if another node converted the group first.
   if (!(await hasNone())) return undefined;
   const why = explainOutcome('vgchange', given, timeout / 3);
-  return `volume group "${group}" has no locks, and can't be given any: ${why}; its volumes must be active on no host: vgchange --activate n ${group}`;
+  return `cannot enable locking for volume group "${group}": ${why}. Deactivate its volumes on all hosts with vgchange --activate n ${group}`;
 }
 
-/** lvmlockd keeps the lockspace of all groups, and a node that has one can't leave the cluster. */
+/** lvmlockd retains the global lockspace, and a node with a lockspace cannot leave the cluster. */
 async function end(operation: Operation): Promise<OperationResult> {
   const { ports } = operation;
   const left = (await ports.files.list(LOCKSPACES).catch(() => [])).filter((name) => name.startsWith('lvm_'));
   if (left.length !== 1 || left[0] !== GLOBAL) return { ok: true };
-  // What fails here is tried again by the next stop; until then the node says what keeps it.
+  // The next stop retries after a failure. Until then, the node reports the lockspace that blocks it.
   await runProgram(operation, 'lvmlockctl', ['--stop-lockspaces']);
   return { ok: true };
 }

@@ -1,6 +1,6 @@
 /**
- * Description of an rgmanager type that an OCF agent carries out today: a table from its attributes to the agent's
- * parameters. The tables are beside this file; create-mapped.ts makes agents from them.
+ * Describes an rgmanager type that an OCF agent implements, as a table that maps attributes to agent parameters.
+ * create-mapped.ts creates the agents from these tables.
  */
 import type { Agent, AttributeFinding, AttributeSpec } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
@@ -15,22 +15,22 @@ export interface MappedType {
   readonly attributes: readonly MappedAttribute[];
   /** Parameters that every resource of the type gets. */
   readonly fixed?: Attributes;
-  /** Parameters made from several attributes; undefined leaves the parameter out. They win over `to`. */
+  /** Parameters computed from several attributes, overriding `to`. Undefined omits the parameter. */
   readonly derived?: Readonly<Record<string, (attributes: Attributes, name: string) => string | undefined>>;
   readonly review?: (attributes: Attributes) => readonly AttributeFinding[];
   readonly hasLockspace?: NonNullable<Agent['hasLockspace']>;
-  /** Tells the uses of one resource in several places of a service apart, for the agent's state. */
+  /** Distinguishes several uses of one resource within a service, so that each has its own agent state. */
   readonly place?: (attributes: Attributes) => string | undefined;
 }
 
 export interface MappedAttribute extends AttributeSpec {
   /** The parameter that gets the value. */
   readonly to?: string;
-  /** The parameter that `derived` makes of it, for the reference. */
+  /** The parameter that `derived` computes from this attribute, for the reference. */
   readonly shapes?: string;
-  /** Converts the value for the parameter; undefined leaves that out. Without it the value itself is passed on. */
+  /** Converts the value for the parameter. Undefined omits the parameter. */
   readonly convert?: (value: string) => string | undefined;
-  /** The operation whose deadline must have room for this time. */
+  /** The operation whose timeout is extended to cover this duration. */
   readonly stretches?: 'start' | 'stop';
 }
 
@@ -58,7 +58,7 @@ export function parameterNames(table: MappedType): readonly string[] {
   ].sort();
 }
 
-/** The value without blanks around it; undefined when absent or empty. */
+/** Returns the trimmed value, or undefined if it is absent or empty. */
 export function given(attributes: Attributes, name: string): string | undefined {
   const value = attributes[name]?.trim();
   return value === '' ? undefined : value;

@@ -1,10 +1,10 @@
-/** Mounts of this host, as the kernel lists them: /proc/self/mountinfo, proc_pid_mountinfo(5). */
+/** Reads this host's mounts from /proc/self/mountinfo. See proc_pid_mountinfo(5). */
 import type { Files } from '#src/host/ports.ts';
 
 export interface Mount {
   /** Device number, e.g. `8:1`; the same wherever one file system is mounted. */
   readonly device: string;
-  /** Folder of the file system that is seen at the mount point. */
+  /** The directory within the file system that appears at the mount point. */
   readonly root: string;
   readonly path: string;
 }
@@ -23,12 +23,12 @@ export function parseMounts(text: string): readonly Mount[] {
   });
 }
 
-/** Whether `path` is `folder` or in it. */
-export function isWithin(folder: string, path: string): boolean {
-  return path === folder || path.startsWith(folder.endsWith('/') ? folder : `${folder}/`);
+/** Whether `path` is the given directory or inside it. */
+export function isWithin(directory: string, path: string): boolean {
+  return path === directory || path.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
 }
 
-/** Blanks, tabs, line ends and backslashes are octal numbers there. */
+/** mountinfo escapes spaces, tabs, newlines and backslashes in octal. */
 function unquoted(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),

@@ -1,7 +1,7 @@
 /**
- * Addition of shared volume groups to the OCF agent LVM-activate: an exclusive volume goes along with a guest that migrates. Its lock is
- * shared on both nodes for that time. It stays so where the guest has arrived, and keeps a start elsewhere away all the same, as that asks
- * for the whole lock.
+ * Extends the OCF agent LVM-activate so that an exclusive volume can follow a migrating guest. Both nodes hold a shared
+ * lock during the migration. The lock stays shared on the target, which still blocks a start elsewhere, because a start
+ * requests an exclusive lock.
  */
 import { runProgram } from '#src/agents/environment.ts';
 import { resultOf } from '#src/agents/outcome-messages.ts';
@@ -10,7 +10,7 @@ import { explainOutcome } from '../outcome-messages.ts';
 import { given } from './mapped-type.ts';
 import { groupOf } from './volumes.ts';
 
-/** The same agent for volumes beneath a guest. */
+/** Wraps the agent for volumes that a guest depends on. */
 export function movingVolumes(agent: Agent): Agent {
   return {
     ...agent,

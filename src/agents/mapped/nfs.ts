@@ -1,11 +1,11 @@
-/** NFS servers: nfsclient by the OCF agent exportfs, nfsserver by the OCF agent nfsserver. See also nfs-export.ts. */
+/** The nfsclient type (OCF agent exportfs) and the nfsserver type. See also nfs-export.ts. */
 import type { Attributes } from '../attributes.ts';
 import { attribute, flag, ignored, NFS_LOCK, needless, passed, SERVICE_NAME } from './attribute-kinds.ts';
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 
 export const EXPORT_PATH: MappedAttribute = attribute(
   'path',
-  'The folder; by default where the resource around it is mounted.',
+  'Directory to export. Defaults to the mount point of the parent resource.',
   {
     type: 'path',
     required: true,
@@ -15,7 +15,7 @@ export const EXPORT_PATH: MappedAttribute = attribute(
 
 export const EXPORT_FSID: MappedAttribute = attribute(
   'fsid',
-  'Number of the file system for clients, the same on all nodes. By default made from the path.',
+  'File system ID for clients, identical on all nodes. Derived from the path by default.',
   { inherit: 'fsid', shapes: 'fsid' },
 );
 
@@ -24,36 +24,36 @@ const CLIENT_PATH: MappedAttribute = { ...EXPORT_PATH, to: 'directory', inherit:
 export const NFSCLIENT: MappedType = {
   type: 'nfsclient',
   primary: 'name',
-  summary: 'Who may mount what the `nfsexport` around it exports.',
+  summary: 'Grants clients access to the parent `nfsexport`.',
   agent: 'heartbeat:exportfs',
-  // The list of who has mounted is of no use to clients of today, and would be written to the exported file system.
+  // Current clients do not need the rmtab backup, which would be written to the exported file system.
   fixed: { rmtab_backup: 'none' },
   attributes: [
-    attribute('name', 'Its name.', { required: true }),
+    attribute('name', 'Name of the resource.', { required: true }),
     passed('target', 'clientspec', 'A host, network, netgroup (`@name`) or pattern, as in exports(5).', {
       required: true,
     }),
     CLIENT_PATH,
-    passed('options', 'options', 'Options of the export, as in exports(5).'),
+    passed('options', 'options', 'Export options, as in exports(5).'),
     EXPORT_FSID,
     flag(
       'unlock_on_stop',
       'unlock_on_stop',
-      'Locks of clients are given up when the last export of the file system ends.',
+      'Release client locks when the last export of the file system stops.',
       'yes',
     ),
     flag(
       'wait_for_leasetime_on_stop',
       'wait_for_leasetime_on_stop',
-      'A stop waits until leases of NFS 4 clients have run out. Give the stop an <action> with a longer timeout then.',
+      'On stop, wait until the NFSv4 client leases have expired. This requires a stop <action> with a longer timeout.',
       'no',
     ),
-    needless('svcname', 'Picket knows the service'),
+    needless('svcname', 'Picket supplies the service name'),
     SERVICE_NAME,
     NFS_LOCK,
-    ignored('nfs_client_cache', 'each check reads the list of exports again'),
-    ignored('use_cache', 'each check reads the list of exports again'),
-    needless('allow_recover', 'a failed export is exported again with its service'),
+    ignored('nfs_client_cache', 'the monitor always rereads the export list'),
+    ignored('use_cache', 'the monitor always rereads the export list'),
+    needless('allow_recover', 'a failed export is recovered together with its service'),
   ],
   derived: { fsid: fsidOf },
   place: ({ path }) => path,
@@ -66,26 +66,26 @@ export const NFSSERVER: MappedType = {
     "The kernel's NFS server, with its state (locks, leases) on a file system that moves with the service.",
   agent: 'heartbeat:nfsserver',
   attributes: [
-    attribute('name', 'Its name.', { required: true }),
-    attribute('path', 'Where the file system is mounted that keeps the state.', {
+    attribute('name', 'Name of the resource.', { required: true }),
+    attribute('path', 'Mount point of the file system that stores the server state.', {
       type: 'path',
       shapes: 'nfs_shared_infodir',
       inherit: 'mountpoint',
     }),
-    attribute('nfspath', 'The folder for the state, below `path`.', {
+    attribute('nfspath', 'State directory, relative to `path`.', {
       shapes: 'nfs_shared_infodir',
       default: '.clumanager/nfs',
     }),
-    passed('nfs_ip', 'nfs_ip', 'Addresses by which clients know the server, separated by commas.'),
+    passed('nfs_ip', 'nfs_ip', 'Comma-separated addresses that clients use to reach the server.'),
     attribute(
       'nfs_server_scope',
-      'The host name under which the server runs: the same on all nodes, so that clients get their locks back.',
+      'Host name that the server uses on all nodes, so that clients can reclaim their locks.',
       { shapes: 'nfs_server_scope' },
     ),
-    attribute('krbhost', 'The same, as files of RHEL 6 call it: the name of the server for Kerberos.', {
+    attribute('krbhost', 'RHEL 6 name for `nfs_server_scope`: the Kerberos host name of the server.', {
       shapes: 'nfs_server_scope',
     }),
-    ignored('statdport', 'write the port of rpc.statd into /etc/nfs.conf'),
+    ignored('statdport', 'set the rpc.statd port in /etc/nfs.conf'),
     SERVICE_NAME,
     NFS_LOCK,
   ],
@@ -94,13 +94,13 @@ export const NFSSERVER: MappedType = {
     nfs_shared_infodir: (attributes) => {
       const path = given(attributes, 'path');
       if (path === undefined) return undefined;
-      const folder = given(attributes, 'nfspath') ?? '.clumanager/nfs';
-      return `${path.replace(/\/+$/, '')}/${folder.replace(/^\/+/, '')}`;
+      const directory = given(attributes, 'nfspath') ?? '.clumanager/nfs';
+      return `${path.replace(/\/+$/, '')}/${directory.replace(/^\/+/, '')}`;
     },
   },
 };
 
-/** Number of the file system: the attribute, else what options say, else what every node makes from the path. */
+/** Takes the file system ID from the attribute or the options, or else derives it from the path. */
 function fsidOf(attributes: Attributes): string | undefined {
   const own = given(attributes, 'fsid') ?? /(?:^|,)\s*fsid=([^,\s]+)/.exec(attributes['options'] ?? '')?.[1];
   const path = given(attributes, 'path');

@@ -1,4 +1,4 @@
-/** Web, name and directory servers: apache, named, openldap, tomcat-5, tomcat-6; each by its OCF agent. */
+/** Web, DNS and directory server types: apache, named, openldap, tomcat-5 and tomcat-6. */
 
 import type { AttributeFinding } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
@@ -14,31 +14,33 @@ import {
 } from './attribute-kinds.ts';
 import { given, type MappedType } from './mapped-type.ts';
 
-const NAME = attribute('name', 'Its name.', { required: true });
+const NAME = attribute('name', 'Name of the resource.', { required: true });
 
 export const APACHE: MappedType = {
   type: 'apache',
   primary: 'name',
   summary:
-    'The Apache web server with a configuration of its own. Its check asks for the status page (mod_status).',
+    'An Apache web server with its own configuration. The monitor requests the status page (mod_status).',
   agent: 'heartbeat:apache',
   attributes: [
     NAME,
-    attribute('server_root', 'The folder that `config_file` is in, and ServerRoot.', {
+    attribute('server_root', 'ServerRoot directory, and the base for a relative `config_file`.', {
       shapes: 'configfile',
       type: 'path',
     }),
-    attribute('config_file', 'The configuration; by default that of the distribution.', {
+    attribute('config_file', "Configuration file. Defaults to the distribution's file.", {
       shapes: 'configfile',
     }),
-    passed('httpd', 'httpd', 'The program; by default that of the distribution.', { type: 'path' }),
-    attribute('httpd_options', 'More options for it.', { shapes: 'options' }),
+    passed('httpd', 'httpd', "Path to the httpd binary. Defaults to the distribution's binary.", {
+      type: 'path',
+    }),
+    attribute('httpd_options', 'Additional options for httpd.', { shapes: 'options' }),
     passed(
       'statusurl',
       'statusurl',
-      'What the check asks for; by default http://localhost:PORT/server-status.',
+      'URL that the monitor requests. Defaults to http://localhost:PORT/server-status.',
     ),
-    passed('testregex', 'testregex', 'What the answer must hold.'),
+    passed('testregex', 'testregex', 'Regular expression that the response must match.'),
     patience('shutdown_wait', 'stop'),
     SERVICE_NAME,
   ],
@@ -60,26 +62,26 @@ export const APACHE: MappedType = {
 export const NAMED: MappedType = {
   type: 'named',
   primary: 'name',
-  summary: 'The name server BIND. Its check asks it for localhost.',
+  summary: 'The BIND name server. The monitor queries it for localhost.',
   agent: 'heartbeat:named',
   attributes: [
     NAME,
-    passed('config_file', 'named_config', 'The configuration; by default that of the program.', {
+    passed('config_file', 'named_config', 'Configuration file. Defaults to the built-in path of named.', {
       type: 'path',
     }),
-    passed('named_options', 'named_options', 'More options for named.'),
-    passed('named_user', 'named_user', 'The user it runs as: named, or bind on Debian.', {
+    passed('named_options', 'named_options', 'Additional options for named.'),
+    passed('named_user', 'named_user', 'User to run the server as. Use bind on Debian.', {
       default: 'named',
     }),
-    passed('named_pidfile', 'named_pidfile', 'Where it notes its process.', { type: 'path' }),
-    passed('monitor_request', 'monitor_request', 'The name that the check asks for.'),
-    passed('monitor_response', 'monitor_response', 'The answer that it must get.'),
-    passed('monitor_ip', 'monitor_ip', 'The address that it asks.'),
-    ignored('named_working_dir', '"directory" in the configuration file says where it works'),
-    ignored('update_source', 'write transfer-source and notify-source into the configuration file'),
+    passed('named_pidfile', 'named_pidfile', 'PID file.', { type: 'path' }),
+    passed('monitor_request', 'monitor_request', 'Name that the monitor resolves.'),
+    passed('monitor_response', 'monitor_response', 'Response that the monitor expects.'),
+    passed('monitor_ip', 'monitor_ip', 'Address that the monitor queries.'),
+    ignored('named_working_dir', 'set "directory" in the configuration file'),
+    ignored('update_source', 'set transfer-source and notify-source in the configuration file'),
     refused(
       'named_sdb',
-      'BIND has no SDB drivers any more',
+      'BIND no longer supports SDB drivers',
       'configure the database as a DLZ in config_file',
     ),
     patience('shutdown_wait', 'stop'),
@@ -90,16 +92,16 @@ export const NAMED: MappedType = {
 export const OPENLDAP: MappedType = {
   type: 'openldap',
   primary: 'name',
-  summary: 'The directory server slapd.',
+  summary: 'The OpenLDAP directory server, slapd.',
   agent: 'heartbeat:slapd',
   attributes: [
     NAME,
-    passed('config_file', 'config', 'slapd.conf, or the folder slapd.d.', { type: 'path' }),
-    passed('url_list', 'services', 'URLs that it listens on, separated by blanks.', { default: 'ldap:///' }),
-    passed('slapd_options', 'parameters', 'More options for slapd.'),
-    passed('user', 'user', 'The user it runs as.'),
-    passed('group', 'group', 'The group it runs as.'),
-    passed('shutdown_wait', 'stop_escalate', 'Seconds from SIGTERM to SIGKILL at a stop.', {
+    passed('config_file', 'config', 'Path to slapd.conf or the slapd.d directory.', { type: 'path' }),
+    passed('url_list', 'services', 'Space-separated URLs to listen on.', { default: 'ldap:///' }),
+    passed('slapd_options', 'parameters', 'Additional options for slapd.'),
+    passed('user', 'user', 'User to run the server as.'),
+    passed('group', 'group', 'Group to run the server as.'),
+    passed('shutdown_wait', 'stop_escalate', 'Seconds between SIGTERM and SIGKILL during a stop.', {
       type: 'integer',
       stretches: 'stop',
     }),
@@ -110,29 +112,29 @@ export const OPENLDAP: MappedType = {
 const TOMCAT_LATEST: MappedType = {
   type: 'tomcat-6',
   primary: 'name',
-  summary: 'Tomcat, of any version. Its check asks for a page.',
+  summary: 'Any version of Tomcat. The monitor requests a page.',
   agent: 'heartbeat:tomcat',
   attributes: [
     NAME,
-    passed('catalina_home', 'catalina_home', 'Where Tomcat is installed.', {
+    passed('catalina_home', 'catalina_home', 'Tomcat installation directory.', {
       type: 'path',
       default: '/usr/share/tomcat10',
     }),
-    passed('java_home', 'java_home', 'Where Java is installed.', {
+    passed('java_home', 'java_home', 'Java installation directory.', {
       type: 'path',
       default: '/usr/lib/jvm/default-java',
     }),
-    passed('catalina_base', 'catalina_base', 'The folder of this instance; by default catalina_home.', {
+    passed('catalina_base', 'catalina_base', 'Instance directory. Defaults to catalina_home.', {
       type: 'path',
     }),
     passed('catalina_options', 'catalina_opts', 'Options for Java.'),
-    passed('tomcat_user', 'tomcat_user', 'The user it runs as; by default root.'),
-    passed('statusurl', 'statusurl', 'What the check asks for; by default http://127.0.0.1:8080.'),
+    passed('tomcat_user', 'tomcat_user', 'User to run the server as. Defaults to root.'),
+    passed('statusurl', 'statusurl', 'URL that the monitor requests. Defaults to http://127.0.0.1:8080.'),
     attribute(
       'config_file',
-      'Settings of the Tomcat of RHEL, which do not count here: write what it sets as the attributes above. Refused where it is not the one of the distribution.',
+      "Tomcat settings file on RHEL. It is not read, so use the attributes above instead. Any path other than the distribution's default is an error.",
     ),
-    passed('shutdown_wait', 'max_stop_time', 'Seconds from the stop to SIGKILL.', {
+    passed('shutdown_wait', 'max_stop_time', 'Seconds to wait for a stop before sending SIGKILL.', {
       type: 'integer',
       stretches: 'stop',
     }),
@@ -148,24 +150,24 @@ export const TOMCATS: readonly MappedType[] = ['5', '6'].map((version) => ({
   review: (attributes) => reviewSettings(attributes, `/etc/tomcat${version}/tomcat${version}.conf`),
 }));
 
-/** Checks `config_file`. rgmanager read the distribution's file anyway, so that is no reason to refuse a service. */
+/** Validates `config_file`. The distribution's default file, which rgmanager always read, causes only a warning. */
 function reviewSettings(attributes: Attributes, usual: string): readonly AttributeFinding[] {
   const file = given(attributes, 'config_file');
   if (file === undefined) return [];
-  const wayOut =
-    'write what it sets as catalina_home, catalina_base, java_home, catalina_options and tomcat_user';
-  if (file === usual) return [doubtful('config_file', `${file} does not count here`, wayOut)];
-  const why = 'the settings of the installed Tomcat are another version’s';
-  return [wrong('config_file', `config_file can't be honoured: ${why}`, wayOut)];
+  const remedy =
+    'move its settings to catalina_home, catalina_base, java_home, catalina_options and tomcat_user';
+  if (file === usual) return [doubtful('config_file', `${file} is ignored`, remedy)];
+  const why = 'the installed Tomcat uses the settings of a different version';
+  return [wrong('config_file', `config_file is not supported: ${why}`, remedy)];
 }
 
-/** `path` in `folder`, unless it is absolute. */
-function below(folder: string, path: string): string {
-  return path.startsWith('/') ? path : `${folder.replace(/\/+$/, '')}/${path}`;
+/** Resolves a relative `path` against the directory. */
+function below(directory: string, path: string): string {
+  return path.startsWith('/') ? path : `${directory.replace(/\/+$/, '')}/${path}`;
 }
 
-/** The words, separated by blanks; undefined when there are none. */
-export function joined(words: readonly (Attributes[string] | undefined)[]): string | undefined {
-  const all = words.filter((word) => word !== undefined);
+/** Joins the defined values with spaces. Returns undefined if there are none. */
+export function joined(parts: readonly (Attributes[string] | undefined)[]): string | undefined {
+  const all = parts.filter((part) => part !== undefined);
   return all.length === 0 ? undefined : all.join(' ');
 }

@@ -1,9 +1,9 @@
 /**
- * Addition of the file systems to the OCF agent Filesystem: a stop unmounts this resource and touches nobody else's.
+ * Extends the OCF agent Filesystem so that a stop does not affect the mounts of other resources.
  *
- * The agent looks for other mounts of the same device by the beginning of its name, so that a stop of vg-web would
- * unmount vg-web2 and end its users. It does not do that for bind mounts, so each stop presents the mount as one, and
- * other mounts that must go are found here, by the device's number.
+ * The agent finds other mounts of a device by name prefix, so stopping vg-web would unmount vg-web2 and kill its users.
+ * It skips that search for bind mounts. Each stop therefore presents the mount as a bind mount, and this module finds
+ * the other mounts by device number.
  */
 
 import { runProgram } from '#src/agents/environment.ts';
@@ -13,13 +13,12 @@ import { isOn } from './attribute-kinds.ts';
 import { isWithin, type Mount, readMounts } from './mount-table.ts';
 
 /**
- * Other mounts of the same file system that a stop unmounts, too. `all`: only one node may have it mounted, and another
- * node will mount it. `subvolume`: others may be subvolumes of other services, whose programs must not be ended.
- * `none`: they may stay.
+ * Which other mounts of the file system a stop also unmounts. `all` is for file systems that only one node may mount.
+ * `subvolume` spares the subvolumes of other services, whose processes must not be killed. `none` leaves them mounted.
  */
 export type AlsoUnmounts = 'all' | 'subvolume' | 'none';
 
-/** The same agent, whose stop unmounts only its own mounts. The kernel's list decides, not the agent's monitor. */
+/** Wraps the agent to unmount only its own mounts. The kernel's mount table overrides the agent's monitor. */
 export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
   return {
     ...agent,
@@ -32,11 +31,12 @@ export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
         const others = also === 'none' ? [] : elsewhere(await readMounts(operation.ports.files), own);
         const force = isOn(operation.resource.attributes['force_unmount'], false);
         const spared = also === 'subvolume' && force;
-        // The mount itself goes last: as long as it is there, the next stop finds the others as well.
+        // The resource's own mount is removed last, because a retry needs it to find the other mounts.
         for (const { path, inOwn } of others.toReversed()) {
           if (spared && !inOwn) continue;
           const result = await unmount(agent, left(), path);
-          if (!result.ok) return { ...result, reason: `it is also mounted on ${path}: ${result.reason}` };
+          if (!result.ok)
+            return { ...result, reason: `the file system is also mounted on ${path}: ${result.reason}` };
         }
         return unmount(agent, left(), own);
       }),
@@ -54,7 +54,7 @@ async function unmount(agent: Agent, operation: Operation, mountpoint: string): 
   const attributes = { ...resource.attributes, mountpoint, options: 'bind' };
   const result = await agent.stop({ ...operation, resource: { ...resource, attributes } });
   if (!result.ok || !(await isMounted(operation, mountpoint))) return result;
-  // The agent takes the path for a pattern, and overlooks one with brackets or a star in it.
+  // The agent treats the path as a pattern, so it misses paths that contain brackets or an asterisk.
   const outcome = await runProgram(operation, 'umount', ['--', mountpoint]);
   if (!(await isMounted(operation, mountpoint))) return { ok: true };
   const why = explainOutcome('umount', outcome, operation.timeout);
@@ -76,12 +76,14 @@ function elsewhere(mounts: readonly Mount[], own: string): readonly (Mount & { r
 
 /** The mount point as the kernel lists it, without symbolic links. */
 export async function folderOf(operation: Operation): Promise<string> {
-  const folder = operation.resource.attributes['mountpoint']?.trim() ?? '';
+  const directory = operation.resource.attributes['mountpoint']?.trim() ?? '';
   const outcome = await runProgram(operation, 'readlink', [
     '--canonicalize-missing',
     '--no-newline',
     '--',
-    folder,
+    directory,
   ]);
-  return outcome.kind === 'exited' && outcome.code === 0 && outcome.stdout !== '' ? outcome.stdout : folder;
+  return outcome.kind === 'exited' && outcome.code === 0 && outcome.stdout !== ''
+    ? outcome.stdout
+    : directory;
 }

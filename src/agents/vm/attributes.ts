@@ -8,75 +8,91 @@ import { hypervisorUri } from './settings.ts';
 
 const LIVE = { reconfigurable: true } as const;
 
-/** Attributes that rgmanager's agent of RHEL 5 gave to `xm create`. */
+/** Attributes that the RHEL 5 rgmanager agent passed to `xm create`. */
 const OF_XM = [
   ...['bootloader', 'rootdisk_physical', 'rootdisk_virtual', 'swapdisk_physical', 'swapdisk_virtual', 'vif'],
 ];
 
-/** Attributes of rgmanager's vm.sh, then those that libvirt needs today. A changed `LIVE` one restarts no guest. */
+/** The attributes of rgmanager's vm.sh, plus newer libvirt options. Changing a `LIVE` one does not restart the guest. */
 export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   attribute(
     'name',
-    'The name of its domain in libvirt. Not digits only, nor a uuid: virsh takes these for something else.',
+    'Name of the libvirt domain. Must not be a number or a UUID, which virsh would treat as an ID.',
     {
       required: true,
     },
   ),
-  attribute('xmlfile', 'A file with its libvirt definition, defined again before each start.', {
+  attribute('xmlfile', 'File containing the domain XML. The guest is redefined from it before each start.', {
     type: 'path',
     ...LIVE,
   }),
   attribute(
     'path',
-    'Folders, separated by colons, searched for NAME and NAME.xml when there is no `xmlfile`. Without both, and where nothing is found, what libvirt knows of the guest counts, on whatever node.',
+    "Colon-separated directories to search for NAME and NAME.xml if `xmlfile` is not set. If no file is found, libvirt's own definition from any node is used.",
     LIVE,
   ),
-  attribute('hypervisor', '`auto`, `qemu` or `xen`; `auto` is xen on a Xen host, else qemu.', {
-    default: 'auto',
-    choices: ['auto', 'qemu', 'xen'],
-    formerly: { kvm: 'qemu' },
-  }),
-  attribute('hypervisor_uri', 'As for `virsh -c`; `auto` is `qemu:///system` or `xen:///`.', {
-    default: 'auto',
-  }),
+  attribute(
+    'hypervisor',
+    'Hypervisor: `auto`, `qemu` or `xen`. `auto` selects xen on a Xen host and qemu otherwise.',
+    {
+      default: 'auto',
+      choices: ['auto', 'qemu', 'xen'],
+      formerly: { kvm: 'qemu' },
+    },
+  ),
+  attribute(
+    'hypervisor_uri',
+    'Connection URI, as for `virsh -c`. `auto` selects `qemu:///system` or `xen:///`.',
+    {
+      default: 'auto',
+    },
+  ),
   attribute(
     'migrate',
-    '`live`; `pause`: the guest stands still meanwhile; `fallback`: live, and when that fails stopped and started; `never`: always stopped and started.',
+    'How the guest moves between nodes. `live` migrates it while it runs. `pause` pauses it during the migration. `fallback` tries a live migration, and stops and starts the guest if that fails. `never` always stops and starts it.',
     { default: 'live', choices: ['live', 'pause', 'fallback', 'never'], ...LIVE },
   ),
   attribute(
     'migration_mapping',
-    '`node:host,node:host`: under which name or address a node is reached for migrations. Others are reached at their first address in the cluster.',
+    "Host name or address to use for migrations to each node, as `node:host,node:host`. Defaults to the node's first cluster address.",
     LIVE,
   ),
   attribute(
     'migration_uri',
-    "URI of the target's libvirt, with `%s` for the node's name (or what `migration_mapping` has for it); `auto` follows `migrate_transport`.",
+    'libvirt URI of the target. `%s` is replaced with the node name or its entry in `migration_mapping`. `auto` derives the URI from `migrate_transport`.',
     { default: 'auto', ...LIVE },
   ),
-  attribute('migrate_transport', '`ssh`, `tls` or `tcp`: how libvirt reaches the libvirt of the target.', {
-    default: 'ssh',
-    choices: ['ssh', 'tls', 'tcp'],
-    ...LIVE,
-  }),
+  attribute(
+    'migrate_transport',
+    "Transport for the connection to the target's libvirt: `ssh`, `tls` or `tcp`.",
+    {
+      default: 'ssh',
+      choices: ['ssh', 'tls', 'tcp'],
+      ...LIVE,
+    },
+  ),
   attribute(
     'tunnelled',
-    'The memory goes through the connection of `migrate_transport`, too. Safe on an open network, and slower.',
+    'Send the guest memory through the `migrate_transport` connection too. This is slower, but protects it on an untrusted network.',
     {
       type: 'boolean',
       default: 'no',
       ...LIVE,
     },
   ),
-  attribute('migrate_bandwidth', 'At most that many MiB/s.', { type: 'integer', ...LIVE }),
-  attribute('migrate_timeout', 'A migration that takes longer is cancelled; the guest stays.', {
-    type: 'duration',
-    default: '10m',
-    ...LIVE,
-  }),
+  attribute('migrate_bandwidth', 'Maximum migration bandwidth in MiB/s.', { type: 'integer', ...LIVE }),
+  attribute(
+    'migrate_timeout',
+    'Time after which a migration is canceled. The guest keeps running on the source.',
+    {
+      type: 'duration',
+      default: '10m',
+      ...LIVE,
+    },
+  ),
   attribute(
     'auto_converge',
-    'A guest that changes its memory faster than it can be sent is slowed down by and by.',
+    'Gradually throttle a guest that changes its memory faster than it can be transferred.',
     {
       type: 'boolean',
       default: 'yes',
@@ -85,31 +101,31 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'postcopy',
-    'If the migration has not finished after half of `migrate_timeout`, it is repeated in post-copy mode: the guest runs on the target while its memory follows. That cannot be canceled, and the guest has to boot again if either host or the network fails meanwhile.',
+    'If the migration has not finished after half of `migrate_timeout`, repeat it in post-copy mode, in which the guest runs on the target while its memory is transferred. A post-copy migration cannot be canceled, and the guest must reboot if either host or the network fails during it.',
     { type: 'boolean', default: 'no', ...LIVE },
   ),
   attribute(
     'migrate_unsafe',
-    'Migrates although libvirt calls it unsafe. Only for disks that all nodes share, and that libvirt takes for local ones (files on a cluster file system).',
+    'Migrate even if libvirt considers it unsafe. Use this only for shared disks that libvirt mistakes for local ones, such as files on a cluster file system.',
     { type: 'boolean', default: 'no', ...LIVE },
   ),
   attribute(
     'shutdown_timeout',
-    'From the first press of the power button to the destruction of a guest that does not heed it.',
+    'How long to wait for the guest to shut down, from the first power button press until it is destroyed.',
     {
       type: 'duration',
       default: '120s',
       ...LIVE,
     },
   ),
-  attribute('no_kill', 'A guest that does not heed the power button is never destroyed: the stop fails.', {
+  attribute('no_kill', 'Fail the stop instead of destroying a guest that does not shut down.', {
     type: 'boolean',
     default: 'no',
     ...LIVE,
   }),
   attribute(
     'snapshot',
-    'A folder on shared storage: a stop saves the guest there with its memory, a start goes on from that.',
+    "Directory on shared storage. A stop saves the guest's memory there, and the next start restores it.",
     {
       type: 'path',
       ...LIVE,
@@ -117,28 +133,28 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'status_program',
-    'A line for `bash -c`; exit code 0 means healthy. Every 30 s, and a start waits for it.',
+    'Health check, as a command line for `bash -c`. Exit code 0 means healthy. It runs every 30 s, and a start waits until it succeeds.',
     LIVE,
   ),
   attribute(
     'memory',
-    'MiB that a target must have free, when the definition is not known there yet; else what the definition says.',
+    "Free memory in MiB that a migration target needs. Used only if the target does not have the guest's definition yet.",
     { type: 'integer', ...LIVE },
   ),
   attribute(
     'migrate_options',
-    "What rgmanager's `virsh migrate` got: `--unsafe` and `--tunnelled` are `migrate_unsafe` and `tunnelled`; for others the check names the attribute.",
+    'Options that rgmanager passed to `virsh migrate`. `--unsafe` and `--tunnelled` map to `migrate_unsafe` and `tunnelled`. For other options, the configuration check suggests an attribute.',
     LIVE,
   ),
-  needless('use_virsh', 'it is always virsh; `0` (xm) is refused'),
-  needless('uuid', 'the definition has it'),
+  needless('use_virsh', 'Picket always uses libvirt, and rejects `0` (xm)'),
+  needless('uuid', "the UUID comes from the guest's definition"),
   ...OF_XM.map((name) => ({
-    ...ignored(name, 'it stands in the definition of the guest in libvirt'),
+    ...ignored(name, "this is part of the guest's libvirt definition"),
     ...LIVE,
   })),
 ];
 
-/** Whether virsh takes the name for a domain's number or uuid. */
+/** Whether virsh would interpret the name as a domain ID or UUID. */
 export function isAmbiguous(name: string): boolean {
   return /^(?:\d+|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32})$/i.test(name);
 }
@@ -147,12 +163,14 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
   const text = (name: string): string => attributes[name]?.trim() ?? '';
   const findings: AttributeFinding[] = [];
   if (parseFlag(text('use_virsh')) === false)
-    findings.push(wrong('use_virsh', 'use_virsh="0" asks for xm, which is no more', 'leave it out'));
+    findings.push(
+      wrong('use_virsh', 'use_virsh="0" selects xm, which no longer exists', 'remove the attribute'),
+    );
   if (isAmbiguous(text('name')))
     findings.push(
       wrong(
         'name',
-        `virsh takes "${text('name')}" for a number or a uuid, not for a name`,
+        `virsh would interpret the name "${text('name')}" as a domain ID or UUID`,
         'rename the domain',
       ),
     );
@@ -161,30 +179,36 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
     findings.push(
       wrong(
         'migration_uri',
-        `migration_uri="${uri}" names one host for every target`,
-        'write %s for the host',
+        `migration_uri="${uri}" uses the same host for every target`,
+        'use %s in place of the host name',
       ),
     );
   const mapping = text('migration_mapping');
   const odd = mapping.split(',').find((pair) => mapping !== '' && !/^\s*[^:\s]+:\S+\s*$/.test(pair));
   if (odd !== undefined)
     findings.push(
-      wrong('migration_mapping', `"${odd.trim()}" is not NODE:HOST`, 'e.g. n01:10.0.1.1,n02:10.0.1.2'),
+      wrong(
+        'migration_mapping',
+        `"${odd.trim()}" is not in the form NODE:HOST`,
+        'e.g. n01:10.0.1.1,n02:10.0.1.2',
+      ),
     );
   if (isOn(text('tunnelled'), false) && isOn(text('postcopy'), false))
-    findings.push(wrong('postcopy', "postcopy can't go through a tunnel", 'leave out tunnelled or postcopy'));
+    findings.push(
+      wrong('postcopy', 'postcopy cannot be combined with tunnelled', 'remove one of the two attributes'),
+    );
   if (Number(text('migrate_bandwidth')) < 0)
-    findings.push(wrong('migrate_bandwidth', 'migrate_bandwidth is a number of MiB/s above 0'));
+    findings.push(wrong('migrate_bandwidth', 'migrate_bandwidth must be a positive number of MiB/s'));
   const libvirt = hypervisorUri(attributes);
   const idle = libvirt === undefined ? [] : idleAttributes(attributes, libvirt);
   return [
     ...findings,
     ...reviewMigrateOptions(attributes),
-    ...idle.map(({ name, why }) => doubtful(name, `${name} has no effect: ${why}`, 'leave it out')),
+    ...idle.map(({ name, why }) => doubtful(name, `${name} has no effect: ${why}`, 'remove the attribute')),
   ];
 }
 
-/** Attributes that the driver behind the URI can't honour, with the reasons. */
+/** Returns the configured attributes that the URI's driver does not support, with the reasons. */
 export function idleAttributes(
   attributes: Readonly<Record<string, string>>,
   uri: string,

@@ -1,10 +1,10 @@
-/** Job that libvirt has in progress on a guest. Most requests wait for it, so silence does not mean that QEMU hangs. */
+/** Detects a libvirt job on a guest. Most requests wait for the job, so a timeout does not mean that QEMU is hung. */
 
 import { isIncoming } from '#src/libvirt/refusal.ts';
 import type { Guest } from './guest.ts';
 import { isBusy } from './job-info.ts';
 
-/** Name of the job, e.g. `Snapshot` or `Outgoing migration`; undefined when there is none, or no answer. */
+/** Returns the job's name, such as `Snapshot`, or undefined if there is no job or libvirt does not respond. */
 export async function busyWith(guest: Guest): Promise<string | undefined> {
   const answer = await guest.call(['domjobinfo', guest.name]);
   switch (answer.kind) {

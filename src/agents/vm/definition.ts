@@ -1,4 +1,4 @@
-/** Brings a guest's definition to libvirt before it starts: from the file that the configuration names. */
+/** Defines a guest in libvirt before it starts, from the configured file. */
 import { HostError, type Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -11,14 +11,14 @@ export interface DefinitionFile {
   readonly definition: DomainDefinition;
 }
 
-/** Longer than for a question: it is asked once, when the guest has its first start. */
+/** Longer than the query timeout, because the conversion happens only at the guest's first start. */
 const TRANSLATE_MS: Millis = 30_000;
 
 type Translated = { readonly xml: string } | { readonly why: string };
 
 /**
- * Undefined when the configuration names no file and its folders have none. A string says why a file can't be used.
- * `known`: libvirt has the guest already, so the hypervisor's own folder no longer counts unless it is named.
+ * Returns the definition file, undefined if there is none, or an error message. If libvirt already has the guest
+ * (`known`), the hypervisor's own directory is searched only if it is configured explicitly.
  */
 export async function findDefinition(
   guest: Guest,
@@ -27,11 +27,11 @@ export async function findDefinition(
   const { files } = guest.operation.ports;
   const { xmlfile, path } = guestSettings(guest.operation.resource.attributes);
   const { ownFiles } = guest.driver;
-  const folders = path.length === 0 && !known && ownFiles !== undefined ? [ownFiles.folder] : path;
-  const endings = ownFiles === undefined ? ['', '.xml'] : ['', '.xml', '.cfg'];
+  const directories = path.length === 0 && !known && ownFiles !== undefined ? [ownFiles.folder] : path;
+  const suffixes = ownFiles === undefined ? ['', '.xml'] : ['', '.xml', '.cfg'];
   const candidates =
     xmlfile === undefined
-      ? folders.flatMap((folder) => endings.map((ending) => `${folder}/${guest.name}${ending}`))
+      ? directories.flatMap((directory) => suffixes.map((suffix) => `${directory}/${guest.name}${suffix}`))
       : [xmlfile];
   try {
     for (const file of candidates) {
@@ -46,36 +46,36 @@ export async function findDefinition(
     if (error instanceof HostError) return error.message;
     throw error;
   }
-  return xmlfile === undefined ? undefined : `there is no definition ${xmlfile}`;
+  return xmlfile === undefined ? undefined : `definition file ${xmlfile} does not exist`;
 }
 
 function readDefinition(file: string, xml: string, name: string): DefinitionFile | string {
   const definition = parseDomain(xml);
-  if (definition === undefined) return `${file} is no definition of a libvirt domain`;
+  if (definition === undefined) return `${file} is not a libvirt domain definition`;
   if (definition.name !== name) return `${file} defines "${definition.name}", not "${name}"`;
   return { file, xml, definition };
 }
 
 /**
- * Defines the guest in libvirt; a string says why libvirt does not know it afterwards. Also ends libvirt's own
- * autostart of the guest at boot: it would run here without Picket, perhaps for the second time.
+ * Defines the guest in libvirt, and returns an error message on failure. Also disables autostart, which would start
+ * the guest at boot without Picket, possibly as a second copy.
  */
 export async function defineGuest(guest: Guest, known: boolean): Promise<string | undefined> {
   const found = await findDefinition(guest, known);
   if (typeof found === 'string') return found;
   if (found === undefined && !known)
-    return 'libvirt does not know the guest here, and neither xmlfile nor path leads to a definition';
+    return 'the guest is not defined in libvirt on this node, and no definition was found through xmlfile or path';
   if (found !== undefined) {
     const answer = await guest.call(['define', '/dev/stdin'], QUERY_MS, found.xml);
-    if (answer.kind !== 'done') return `${found.file} can not be defined: ${answer.words}`;
+    if (answer.kind !== 'done') return `cannot define the guest from ${found.file}: ${answer.words}`;
   }
   const answer = await guest.call(['autostart', '--disable', guest.name]);
   return answer.kind === 'silent' ? answer.words : undefined;
 }
 
 /**
- * Has libvirt translate a file of the hypervisor's own tools, such as xl, to a definition. `formats`: libvirt's names
- * for what the file may be, the likeliest first.
+ * Converts a native configuration file, such as one for xl, to domain XML. `formats` lists libvirt's names for the
+ * possible formats, the most likely first.
  */
 async function translate(
   guest: Guest,
@@ -83,27 +83,27 @@ async function translate(
   text: string,
   formats: readonly string[],
 ): Promise<Translated> {
-  // Xen's block-drbd makes it Primary, and does not ask whether the other host may have it.
+  // Xen's block-drbd script promotes the device without checking whether the peer is using it.
   const replicated = /["']drbd:([^,"']+)/.exec(text)?.[1];
   if (replicated !== undefined)
     return {
-      why: `${file} has the disk drbd:${replicated}. Write phy: and the device that "drbdadm sh-dev ${replicated}" prints, and in cluster.xml <drbd name="${replicated}" resource="${replicated}"/> before the guest`,
+      why: `${file} uses the disk drbd:${replicated}. Replace it with phy: followed by the device that "drbdadm sh-dev ${replicated}" prints, and add <drbd name="${replicated}" resource="${replicated}"/> before the guest in cluster.xml`,
     };
   let why = '';
   for (const format of formats) {
     const answer = await guest.call(['domxml-from-native', format, '/dev/stdin'], TRANSLATE_MS, text);
     if (answer.kind === 'done') return { xml: await corrected(guest, text, answer.stdout) };
-    if (answer.kind === 'silent') return { why: `${file} could not be translated: ${answer.words}` };
+    if (answer.kind === 'silent') return { why: `cannot convert ${file}: ${answer.words}` };
     why ||= answer.words;
   }
   return {
-    why: `libvirt can't read ${file}: ${why}. Write a definition for it, and have it known on each node: virsh --connect ${guest.uri} define FILE`,
+    why: `libvirt cannot parse ${file}: ${why}. Write a domain XML file for the guest, and run virsh --connect ${guest.uri} define FILE on each node`,
   };
 }
 
 /**
- * Corrects what libvirt makes up: a new uuid each time, by which the same guest would be another one on each host, and a file of
- * what is a block device.
+ * Corrects two flaws in libvirt's conversion. It generates a new UUID each time, which would differ between hosts, and
+ * it declares block devices as files.
  */
 async function corrected(guest: Guest, text: string, xml: string): Promise<string> {
   const blocks = xml.replaceAll(
@@ -116,7 +116,7 @@ async function corrected(guest: Guest, text: string, xml: string): Promise<strin
   return blocks.replace(/<uuid>[^<]*<\/uuid>/, `<uuid>${uuid}</uuid>`);
 }
 
-/** The same uuid for the same name, on every host (version 8 of RFC 9562: by a rule of one's own). */
+/** Derives a UUID from the name, so that it is the same on every host (RFC 9562, version 8). */
 async function uuidOf(name: string): Promise<string> {
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(name)));
   const hex = Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');

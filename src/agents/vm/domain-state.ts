@@ -1,32 +1,32 @@
-/** State of a guest as `virsh domstate --reason` reports it, and what it means for the guest. */
+/** Interprets the guest state that `virsh domstate --reason` reports. */
 import type { DomainState } from '#src/libvirt/readings.ts';
 import type { MonitorResult } from '../agent.ts';
 
 export interface GuestState extends DomainState {
-  /** Told where libvirt's words do not mean what they say (Driver.finalStates). */
+  /** Overrides libvirt's state where that is misleading (see Driver.finalStates). */
   readonly kind?: DomainKind;
 }
 
 export type DomainKind =
-  /** No QEMU (or Xen domain) of the guest lives here. */
+  /** The guest has no QEMU process or Xen domain on this host. */
   | 'off'
   | 'running'
-  /** Paused by an administrator's `virsh suspend`, or asleep by itself: a command lets it go on. */
+  /** Paused with `virsh suspend`, or in a sleep state. A command can resume it. */
   | 'suspended'
-  /** A copy that waits for its memory: it executes nothing, and may vanish. */
+  /** An incoming copy that is still receiving memory. It is not executing and may disappear. */
   | 'copy'
-  /** The guest executes on the target of its migration, and still needs the memory that is here. Ends by itself. */
+  /** The source of a post-copy migration. The guest runs on the target and still needs memory from this host. */
   | 'source'
-  /** Stands still for something that ends by itself: saved, dumped, about to end. */
+  /** A transient pause, while the guest is saved, dumped or shut down. */
   | 'passing'
-  /** Is about to run here, or about to be gone, and nothing can be done with it until then. */
+  /** About to start or disappear. The guest cannot be controlled until then. */
   | 'busy'
-  /** Paused by an administrator, or a copy that has arrived and was not let go: nobody can tell which. */
+  /** Either paused by an operator or a migrated copy that was never resumed. The two are indistinguishable. */
   | 'held'
-  /** The guest's processors do not run, and will not again. */
+  /** The guest's CPUs have stopped permanently. */
   | 'halted';
 
-/** Words of libvirt's virDomainState and its reasons, as in virsh; `idle` and `no state` are Xen's for running. */
+/** The strings are virsh's names for virDomainState and its reasons. Under Xen, `idle` and `no state` mean running. */
 export function kindOf({ state, reason, kind }: GuestState): DomainKind {
   if (kind !== undefined) return kind;
   switch (state) {
@@ -48,7 +48,7 @@ export function kindOf({ state, reason, kind }: GuestState): DomainKind {
   }
 }
 
-/** Reason of a guest whose missing memory will never come. */
+/** The rest of the guest's memory will never arrive. */
 const POST_COPY_FAILED = 'post-copy failed';
 
 const PAUSED: Readonly<Record<string, DomainKind>> = {
@@ -63,65 +63,71 @@ const PAUSED: Readonly<Record<string, DomainKind>> = {
   'shutting down': 'passing',
 };
 
-/** Why the guest is off, by the reason of `shut off`. */
-const ENDS: Readonly<Record<string, string>> = {
-  shutdown: 'the guest shut itself down, or somebody pressed its power button',
+/** Explanations for the reasons of `shut off`. */
+const SHUTOFF_REASONS: Readonly<Record<string, string>> = {
+  shutdown: 'the guest shut down, from inside or through its power button',
   destroyed: 'the guest was destroyed',
-  crashed: 'the guest, or its QEMU, crashed',
+  crashed: 'the guest or its QEMU process crashed',
   migrated: 'the guest was migrated away',
-  saved: 'the guest was saved and ended (virsh managedsave, or libvirt-guests)',
+  saved: 'the guest was saved and stopped (virsh managedsave or libvirt-guests)',
   failed: 'QEMU failed',
-  daemon: 'libvirt ended it',
+  daemon: 'libvirt terminated the guest',
 };
 
-/** `name`: of the guest, for the commands that it proposes. */
+/** `name` is the guest's name, for use in suggested commands. */
 export function judgeState(domain: GuestState, name: string): MonitorResult {
-  const words = stateText(domain);
+  const description = stateText(domain);
   switch (kindOf(domain)) {
     case 'off':
       return {
         status: 'not-running',
-        reason: ENDS[domain.reason] ?? '',
+        reason: SHUTOFF_REASONS[domain.reason] ?? '',
         ...(domain.reason === 'migrated' && { migrated: true }),
       };
     case 'running':
       if (domain.state === 'paused')
         return {
           status: 'degraded',
-          reason: `the guest runs, and libvirt calls it ${words}: xl pause ${name}, then virsh resume ${name}, puts that right`,
+          reason: `the guest is running, but libvirt reports it as ${description}. To correct this, run xl pause ${name}, then virsh resume ${name}`,
         };
       if (domain.reason !== 'post-copy') return { status: 'running', reason: '' };
       return {
         status: 'degraded',
-        reason: 'the guest has come by a migration, and its memory still follows',
+        reason: 'the guest has migrated here, and its memory is still being transferred',
       };
     case 'suspended':
       return {
         status: 'degraded',
-        reason: `the guest is ${words}: virsh ${domain.state === 'paused' ? 'resume' : 'dompmwakeup'} ${name} lets it go on`,
+        reason: `the guest is ${description}; resume it with virsh ${domain.state === 'paused' ? 'resume' : 'dompmwakeup'} ${name}`,
       };
     case 'copy':
       return {
         status: 'unknown',
-        reason: `this is the copy of a migration (${words}): it executes nothing, and may run or vanish`,
+        reason: `this is an incoming migration copy (${description}), which is not executing and may either start or disappear`,
       };
     case 'source':
       return {
         status: 'unknown',
-        reason: `the guest goes on at the target of its migration, and needs the memory that is still here (${words})`,
+        reason: `the guest is running on the migration target and still needs memory from this node (${description})`,
       };
     case 'passing':
-      return { status: 'degraded', reason: `the guest is ${words}` };
+      return { status: 'degraded', reason: `the guest is ${description}` };
     case 'busy':
-      return { status: 'degraded', reason: `the guest reboots, ends, or arrives by a migration (${words})` };
+      return {
+        status: 'degraded',
+        reason: `the guest is rebooting, shutting down or migrating to this node (${description})`,
+      };
     case 'held':
-      return { status: 'degraded', reason: `the guest is ${words}: virsh resume ${name} lets it go on` };
+      return {
+        status: 'degraded',
+        reason: `the guest is ${description}; resume it with virsh resume ${name}`,
+      };
     case 'halted':
-      return { status: 'failed', reason: `the guest has halted: ${words}` };
+      return { status: 'failed', reason: `the guest has halted: ${description}` };
   }
 }
 
 export function stateText({ state, reason, kind }: GuestState): string {
-  const words = reason === '' ? state : `${state} (${reason})`;
-  return kind === 'busy' ? `${words}, and libvirt is at work on it` : words;
+  const description = reason === '' ? state : `${state} (${reason})`;
+  return kind === 'busy' ? `${description}, with a libvirt job in progress` : description;
 }

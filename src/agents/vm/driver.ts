@@ -1,9 +1,9 @@
 /**
- * What libvirt's drivers can do with a guest, in one table. The agent asks this, and nowhere for the hypervisor's name.
- * Xen's column: libvirt 9.0 with Xen 4.17, tried in an emulated host; the reasons stand in libvirt's src/libxl.
+ * The capabilities of libvirt's drivers. The agent consults these instead of checking the hypervisor's name. The Xen
+ * values were tested with libvirt 9.0 and Xen 4.17 on an emulated host; see src/libxl in libvirt for the causes.
  */
 
-/** Attributes of a `<vm>` that not every driver can honour. */
+/** `<vm>` attributes that some drivers do not support. */
 export type DriverAttribute =
   | 'auto_converge'
   | 'migrate_bandwidth'
@@ -12,26 +12,26 @@ export type DriverAttribute =
   | 'snapshot';
 
 export interface Driver {
-  /** URI of the driver on another host, which is reached by this transport. */
+  /** Returns the driver's URI on a remote host. */
   readonly uriOf: (transport: string, host: string) => string;
-  /** Attributes without effect, each with the reason. libvirt refuses a migration that asks for one of them. */
+  /** Unsupported attributes, with the reasons. libvirt refuses a migration that requests one of them. */
   readonly lacks: Readonly<Partial<Record<DriverAttribute, string>>>;
-  /** Whether a job tells what it is, and how much it has sent. */
+  /** Whether a job reports its type and progress. */
   readonly tellsProgress: boolean;
-  /** Whether a migration can be cancelled. Where it can't, it goes on although nobody waits for it any more. */
+  /** Whether a migration can be canceled. If not, it continues even after its caller has given up. */
   readonly cancels: boolean;
   /**
-   * Whether `shut off` and `paused` are final. Where they are not, they are also said of a guest that arrives by a
-   * migration, reboots, or still has its memory and disks: only the job that libvirt has on it tells.
+   * Whether `shut off` and `paused` are reliable. If not, they are also reported for a guest that is arriving, rebooting,
+   * or still holding its memory and disks. Only the guest's libvirt job reveals the difference.
    */
   readonly finalStates: boolean;
-  /** Configurations of the hypervisor's own, which libvirt can read: where they stand, and in which formats. */
+  /** Location and formats of the hypervisor's native configuration files. */
   readonly ownFiles?: { readonly folder: string; readonly formats: readonly string[] };
-  /** Whether a start can throw away a saved memory by itself (`--force-boot`). */
+  /** Whether a start can discard saved memory (`--force-boot`). */
   readonly forcesBoot: boolean;
-  /** Whether QEMU's monitor and the guest agent can be asked. */
+  /** Whether the QEMU monitor and the guest agent can be queried. */
   readonly asksInside: boolean;
-  /** Whether guests are the hypervisor's, with their memory, and no processes of the host. */
+  /** Whether guests and their memory belong to the hypervisor, instead of being host processes. */
   readonly ownsGuests: boolean;
 }
 
@@ -49,29 +49,29 @@ const QEMU: Driver = {
 const XEN: Driver = {
   uriOf: (transport, host) => remote('xen', transport, host, ''),
   lacks: {
-    auto_converge: 'Xen slows no guest down',
-    migrate_bandwidth: 'Xen has no such limit',
-    migrate_unsafe: 'Xen calls no disk unsafe',
-    postcopy: 'Xen has no post-copy',
-    snapshot: 'there is no telling whether the guest has run since its memory was saved',
+    auto_converge: 'Xen cannot throttle a guest',
+    migrate_bandwidth: 'Xen has no bandwidth limit',
+    migrate_unsafe: 'Xen does not check for unsafe disks',
+    postcopy: 'Xen does not support post-copy',
+    snapshot: 'under Xen, Picket cannot detect whether the guest has run since its memory was saved',
   },
   tellsProgress: false,
   cancels: false,
   finalStates: false,
-  // Format xen-xm: for the syntax of older disks.
+  // xen-xm covers the older disk syntax.
   ownFiles: { folder: '/etc/xen', formats: ['xen-xl', 'xen-xm'] },
   forcesBoot: false,
   asksInside: false,
   ownsGuests: true,
 };
 
-/** Driver behind a URI, as far as it is known. Others are called like QEMU's, but for what only QEMU has. */
+/** Returns the driver for a URI. An unknown driver is treated like QEMU, without the monitor and guest agent. */
 export function driverOf(uri: string): Driver {
   if (uri.startsWith('xen')) return XEN;
   return uri.startsWith('qemu') ? QEMU : { ...QEMU, asksInside: false };
 }
 
-/** no_tty: an ssh that would ask for a password fails instead. */
+/** no_tty makes ssh fail instead of prompting for a password. */
 function remote(scheme: string, transport: string, host: string, path: string): string {
   return `${scheme}+${transport}://${host}/${path}${transport === 'ssh' ? '?no_tty=1' : ''}`;
 }

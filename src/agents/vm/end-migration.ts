@@ -1,32 +1,30 @@
 /**
- * Ends a migration that leads away from here. With --p2p it is libvirt's own job: it outlives virsh and the daemon that
- * asked for it, and a guest that runs here now would execute elsewhere a moment later. So a look at a source counts
- * only after this.
+ * Aborts an outgoing migration. With --p2p, the migration is a libvirt job that outlives both virsh and the daemon, so a
+ * guest that runs here now could run elsewhere a moment later. A probe of the source is valid only after this step.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { type Guest, openGuest, type Sight } from './guest.ts';
 import { isBusy, isOutgoing } from './job-info.ts';
 
 /**
- * Time without progress after which a cancelled migration counts as over. While libvirt still opens the connection to a
- * target that hangs, it accepts the cancellation and carries it out only when that is over. Such a job sends nothing
- * any more.
+ * A canceled migration is treated as finished after this long without progress. While libvirt is still connecting to a
+ * hung target, it accepts the cancellation but defers it. Such a job never sends anything.
  */
 const CALM_MS: Millis = 3_000;
-const AGAIN_MS: Millis = 250;
-const OUTWAIT_MS: Millis = 1_000;
+const RETRY_MS: Millis = 250;
+const JOB_POLL_MS: Millis = 1_000;
 
 export type MigrationEnd =
-  /** No migration leads away from here, or not any more. */
+  /** No outgoing migration is in progress. */
   | 'none'
-  /** The guest executes on the target already, and needs what is left here: nothing may touch that. */
+  /** The guest already runs on the target and needs the memory on this host, which must not be touched. */
   | 'post-copy'
-  /** The migration may still go on. `migrating`: it does, and can't be cancelled. */
+  /** The migration may still be in progress. With `migrating`, it cannot be canceled. */
   | { readonly why: string; readonly migrating?: true };
 
-/** Resolves within seconds, or when the guest's operation is over. Where a migration can't be cancelled, it is waited for. */
+/** Resolves within seconds, or by the operation's deadline. Waits for a migration that cannot be canceled. */
 export async function endMigration(guest: Guest): Promise<MigrationEnd> {
-  if (!guest.driver.cancels) return outwaitJob(guest);
+  if (!guest.driver.cancels) return waitForJob(guest);
   const { log, ports } = guest.operation;
   let accepted = false;
   let sent = -1;
@@ -41,7 +39,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
     if (accepted && ports.clock.now() - calmSince >= CALM_MS) {
       log.warn(
         {},
-        'the migration is cancelled, but libvirt keeps it until its target answers; restart libvirtd if the guest is to migrate before',
+        'migration canceled, but libvirt keeps the job until the target responds; restart libvirtd to migrate the guest sooner',
       );
       return 'none';
     }
@@ -50,41 +48,44 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
     if (abort.kind === 'done' && !accepted) {
       accepted = true;
       calmSince = ports.clock.now();
-      log.warn({}, 'a migration of the guest was under way: it is cancelled');
+      log.warn({}, 'canceled a migration of the guest that was in progress');
     }
-    if (guest.cancelled() || guest.left() <= 0) return { why: 'a migration of the guest is still under way' };
-    await guest.wait(AGAIN_MS);
+    if (guest.cancelled() || guest.left() <= 0)
+      return { why: 'a migration of the guest is still in progress' };
+    await guest.wait(RETRY_MS);
   }
 }
 
-/** Waits until libvirt has no job on the guest any more: such a driver does not say which job is a migration. */
-async function outwaitJob(guest: Guest): Promise<MigrationEnd> {
-  for (let end: MigrationEnd | undefined; ; end = ON_ITS_WAY) {
+/** Waits for any libvirt job on the guest, because this driver does not report whether a job is a migration. */
+async function waitForJob(guest: Guest): Promise<MigrationEnd> {
+  for (let end: MigrationEnd | undefined; ; end = MAY_BE_MIGRATING) {
     const answer = await guest.call(['domjobinfo', guest.name]);
-    // When the time is up, the last answer says more than none.
+    // After a timeout, the previous result is more informative.
     if (answer.kind === 'silent') return end ?? { why: answer.words };
     if (answer.kind === 'refused' || answer.job === undefined || !isBusy(answer.job)) return 'none';
-    if (guest.cancelled() || guest.left() <= 0) return ON_ITS_WAY;
-    await guest.wait(OUTWAIT_MS);
+    if (guest.cancelled() || guest.left() <= 0) return MAY_BE_MIGRATING;
+    await guest.wait(JOB_POLL_MS);
   }
 }
 
-const ON_ITS_WAY: MigrationEnd = {
-  why: 'the guest may be on its way to another host, which can not be cancelled',
+const MAY_BE_MIGRATING: MigrationEnd = {
+  why: 'the guest may be migrating to another host, which cannot be canceled',
   migrating: true,
 };
 
 /**
- * Whether the guest executes on the target already. libvirt refuses to cancel a migration for several reasons under one
- * number, but the guest's state tells this one.
+ * Whether the guest already runs on the target. libvirt uses one error code for all refusals to cancel a migration, so
+ * only the guest's state identifies this case.
  */
-export function isFollowed(sight: Sight): boolean {
+export function isFollowed(observation: Sight): boolean {
   return (
-    sight.kind === 'known' && sight.domain.state === 'paused' && sight.domain.reason.startsWith('post-copy')
+    observation.kind === 'known' &&
+    observation.domain.state === 'paused' &&
+    observation.domain.reason.startsWith('post-copy')
   );
 }
 
-/** The same guest, for what has to be done although its operation was cancelled. */
+/** Reopens the guest for cleanup that must run even though the operation was canceled. */
 export function uncancelled({ operation, left }: Guest): Promise<Guest> {
   return openGuest({ ...operation, cancel: new AbortController().signal, timeout: left() });
 }

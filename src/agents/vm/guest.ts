@@ -1,4 +1,4 @@
-/** Access to one guest during one operation, within the time that is left. */
+/** Access to one guest for the duration of an operation, bounded by its deadline. */
 import { type Millis, pause } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
@@ -14,9 +14,9 @@ import { hypervisorUri } from './settings.ts';
 
 export type Sight =
   | { readonly kind: 'known'; readonly domain: GuestState }
-  /** libvirt answered, and knows no such guest. */
+  /** libvirt responded, and the guest is not defined. */
   | { readonly kind: 'absent' }
-  /** `missing`: there is no virsh. */
+  /** With `missing`, virsh is not installed. */
   | { readonly kind: 'silent'; readonly words: string; readonly missing: boolean };
 
 export interface Guest {
@@ -28,9 +28,9 @@ export interface Guest {
   left(): Millis;
   cancelled(): boolean;
   look(): Promise<Sight>;
-  /** `virsh ARGS`, at most `limit` ms (10 s), and never beyond the deadline. `input`: for an argument /dev/stdin. */
+  /** Runs `virsh ARGS` for at most `limit` ms (default 10 s), within the deadline. `input` is sent to /dev/stdin. */
   call(args: readonly string[], limit?: Millis, input?: string): Promise<Answer>;
-  /** Pauses; shorter when the time is up or nobody waits any more. */
+  /** Sleeps, but returns early at the deadline or on cancellation. */
   wait(delay: Millis): Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export async function openGuest(operation: Operation): Promise<Guest> {
   const uri = await connectionOf(operation);
   const driver = driverOf(uri);
   const left = (): Millis => end - clock.now();
-  let silence: string | undefined;
+  let lastError: string | undefined;
   const guest: Guest = {
     name,
     uri,
@@ -50,11 +50,11 @@ export async function openGuest(operation: Operation): Promise<Guest> {
     left,
     cancelled: () => operation.cancel.aborted,
     async look() {
-      // Why libvirt was silent before says more than that the time is up.
-      if (left() <= 0 && silence !== undefined) return { kind: 'silent', words: silence, missing: false };
-      const sight = driver.finalStates ? await lookOnce(guest) : await lookClosely(guest);
-      silence = sight.kind === 'silent' ? sight.words : undefined;
-      return markUnaccepted(operation, sight);
+      // libvirt's previous error is more informative than a timeout.
+      if (left() <= 0 && lastError !== undefined) return { kind: 'silent', words: lastError, missing: false };
+      const observation = driver.finalStates ? await queryState(guest) : await queryStableState(guest);
+      lastError = observation.kind === 'silent' ? observation.words : undefined;
+      return markUnaccepted(operation, observation);
     },
     call: (args, limit = QUERY_MS, input) =>
       callVirsh(operation, uri, args, Math.min(limit, left()), undefined, input),
@@ -64,8 +64,8 @@ export async function openGuest(operation: Operation): Promise<Guest> {
 }
 
 /** Whether this host has the guest itself, running or paused by an operator. */
-export function isHere(sight: Sight): boolean {
-  return sight.kind === 'known' && ['running', 'suspended'].includes(kindOf(sight.domain));
+export function isHere(observation: Sight): boolean {
+  return observation.kind === 'known' && ['running', 'suspended'].includes(kindOf(observation.domain));
 }
 
 /** URI of the guest's libvirt. */
@@ -77,54 +77,58 @@ export async function connectionOf({ resource, ports }: Operation): Promise<stri
  * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the source may
  * have continued to run, so nothing may resume it.
  */
-async function markUnaccepted(operation: Operation, sight: Sight): Promise<Sight> {
-  if (sight.kind !== 'known' || sight.domain.state !== 'paused') return sight;
-  if (!['suspended', 'held'].includes(kindOf(sight.domain))) return sight;
+async function markUnaccepted(operation: Operation, observation: Sight): Promise<Sight> {
+  if (observation.kind !== 'known' || observation.domain.state !== 'paused') return observation;
+  if (!['suspended', 'held'].includes(kindOf(observation.domain))) return observation;
   const isCopy = (await readHandoverNote(operation))?.role === 'target';
-  return isCopy ? { kind: 'known', domain: { ...sight.domain, kind: 'copy' } } : sight;
+  return isCopy ? { kind: 'known', domain: { ...observation.domain, kind: 'copy' } } : observation;
 }
 
-async function lookOnce(guest: Guest): Promise<Sight> {
-  return sightOf(await guest.call(['domstate', '--reason', guest.name]), guest.name);
+async function queryState(guest: Guest): Promise<Sight> {
+  return toObservation(await guest.call(['domstate', '--reason', guest.name]), guest.name);
 }
 
 /**
- * Looks at a guest whose driver calls it off, or paused, while it still works on it. Two looks that agree, without a
- * job in between, are the truth.
+ * Queries a guest whose driver may report it as off or paused while a job is still running. The state is reliable if
+ * two queries agree and no job is found between them.
  */
-async function lookClosely(guest: Guest): Promise<Sight> {
-  for (let sight = await lookOnce(guest); ; ) {
-    if (sight.kind !== 'known' || kindOf(sight.domain) === 'running') return sight;
-    const { domain } = sight;
+async function queryStableState(guest: Guest): Promise<Sight> {
+  for (let observation = await queryState(guest); ; ) {
+    if (observation.kind !== 'known' || kindOf(observation.domain) === 'running') return observation;
+    const { domain } = observation;
     const answer = await guest.call(['domjobinfo', guest.name]);
     if (answer.kind === 'silent') return { kind: 'silent', words: answer.words, missing: answer.missing };
     if (answer.kind === 'done' && answer.job !== undefined && isBusy(answer.job))
       return { kind: 'known', domain: { ...domain, kind: 'busy' } };
-    sight = await lookOnce(guest);
-    if (sight.kind !== 'known' || stateText(sight.domain) !== stateText(domain)) continue;
+    observation = await queryState(guest);
+    if (observation.kind !== 'known' || stateText(observation.domain) !== stateText(domain)) continue;
     const kind = (await isStalePause(guest, domain)) ? 'running' : SETTLED[domain.state];
     return { kind: 'known', domain: kind === undefined ? domain : { ...domain, kind } };
   }
 }
 
-/** States of a guest on which libvirt does not work. One that is asleep was caught by libvirt's restart while it left for another host. */
+/** States of a guest without a job. `pmsuspended` means that libvirt restarted during an outgoing migration. */
 const SETTLED: Readonly<Record<string, DomainKind>> = { paused: 'held', pmsuspended: 'halted' };
 
-/** Whether the guest runs though libvirt, which has no job on it, calls it paused: see stale-pause.ts. */
+/** Whether the guest is running although libvirt reports it as paused, without a job. See stale-pause.ts. */
 async function isStalePause({ driver, name, operation }: Guest, { state }: GuestState): Promise<boolean> {
   if (!driver.ownsGuests || state !== 'paused') return false;
   return (await xenDomain(operation.ports.commands, name)) === 'runs';
 }
 
-function sightOf(answer: Answer, name: string): Sight {
+function toObservation(answer: Answer, name: string): Sight {
   if (isAmbiguous(name)) {
-    const words = `virsh would take the name "${name}" for a number or a uuid: rename the domain`;
+    const words = `virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`;
     return { kind: 'silent', words, missing: false };
   }
   switch (answer.kind) {
     case 'done':
       if (answer.state !== undefined) return { kind: 'known', domain: answer.state };
-      return { kind: 'silent', words: `virsh domstate said "${answer.stdout.trim()}"`, missing: false };
+      return {
+        kind: 'silent',
+        words: `unexpected output from virsh domstate: "${answer.stdout.trim()}"`,
+        missing: false,
+      };
     case 'refused':
       if (isAbsent(answer)) return { kind: 'absent' };
       return { kind: 'silent', words: answer.words, missing: false };
@@ -133,14 +137,14 @@ function sightOf(answer: Answer, name: string): Sight {
   }
 }
 
-/** Asks again for at most `within` ms while libvirt does not answer: it may be about to restart. */
+/** Retries for up to `within` ms while libvirt does not respond, because it may be restarting. */
 export async function lookPatiently(guest: Guest, within: Millis): Promise<Sight> {
   const { clock } = guest.operation.ports;
   const end = clock.now() + within;
   for (;;) {
-    const sight = await guest.look();
-    if (sight.kind !== 'silent' || sight.missing) return sight;
-    if (guest.cancelled() || clock.now() >= end || guest.left() <= 0) return sight;
+    const observation = await guest.look();
+    if (observation.kind !== 'silent' || observation.missing) return observation;
+    if (guest.cancelled() || clock.now() >= end || guest.left() <= 0) return observation;
     await guest.wait(500);
   }
 }

@@ -1,16 +1,16 @@
-/** Arguments with which virsh migrates a guest, and the routes to its target. */
+/** Builds the arguments for `virsh migrate` and the routes to the target. */
 import type { MigrationTarget } from '../agent.ts';
 import type { Driver } from './driver.ts';
 import type { MigrationSettings } from './settings.ts';
 
 export interface Route {
-  /** The target's libvirt, as this host's libvirt calls it. */
+  /** URI of the target's libvirt, as seen from this host. */
   readonly uri: string;
-  /** Where the memory goes; undefined where libvirt decides. */
+  /** Destination of the memory stream; undefined lets libvirt choose. */
   readonly data: string | undefined;
 }
 
-/** Routes to the target, the best first: one with `migration_mapping` or `migration_uri`, else one for each address. */
+/** Returns the routes in order of preference: one from `migration_mapping` or `migration_uri`, or one per address. */
 export function routesTo(
   target: MigrationTarget,
   settings: MigrationSettings,
@@ -38,7 +38,7 @@ export function routesTo(
  */
 const BEFORE_SWITCH = '1';
 
-/** The arguments behind `virsh --connect URI`. The definition goes along and stays on both hosts. */
+/** The arguments that follow `virsh --connect URI`. The definition is copied to the target and kept on both hosts. */
 export function migrateArguments(
   name: string,
   { uri, data }: Route,

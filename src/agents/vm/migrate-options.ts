@@ -1,27 +1,27 @@
 /**
- * `migrate_options` of rgmanager's agent: more options for its `virsh migrate`. Picket honours those that it has a
- * switch for or sets anyway, and reports all others, which don't reach virsh.
+ * rgmanager's `migrate_options`, which held extra options for `virsh migrate`. Picket honors the options that it has an
+ * attribute for or always sets. All other options are reported and not passed to virsh.
  */
 import type { AttributeFinding } from '../agent.ts';
 import { doubtful, wrong } from '../mapped/attribute-kinds.ts';
 
 type Options = ReadonlySet<string>;
 
-/** Attributes to write today instead of options. */
+/** The attributes that replace these options. */
 const ATTRIBUTES: Readonly<Record<string, string>> = {
-  '--bandwidth': 'write migrate_bandwidth="..."',
-  '--timeout': 'write migrate_timeout="..."',
-  '--postcopy': 'write postcopy="yes"',
-  '--desturi': 'write migration_uri="..."',
-  '--migrateuri': 'write migration_mapping="..."',
+  '--bandwidth': 'use migrate_bandwidth="..."',
+  '--timeout': 'use migrate_timeout="..."',
+  '--postcopy': 'use postcopy="yes"',
+  '--desturi': 'use migration_uri="..."',
+  '--migrateuri': 'use migration_mapping="..."',
 };
-/** Options that Picket honours, or sets for every migration. */
-const HONOURED: Options = new Set([
+/** Options that Picket honors or sets for every migration. */
+const HONORED: Options = new Set([
   ...['--unsafe', '--tunnelled'],
   ...['--live', '--p2p', '--persistent', '--auto-converge', '--verbose', '--change-protection'],
 ]);
 
-/** Whether `migrate_options` has this option of virsh. */
+/** Whether `migrate_options` contains this virsh option. */
 export function asksFor(attributes: Readonly<Record<string, string>>, option: string): boolean {
   return optionsOf(attributes).has(option);
 }
@@ -30,21 +30,21 @@ export function reviewMigrateOptions(
   attributes: Readonly<Record<string, string>>,
 ): readonly AttributeFinding[] {
   return [...optionsOf(attributes)]
-    .filter((option) => !HONOURED.has(option))
+    .filter((option) => !HONORED.has(option))
     .map((option) => {
       if (option.startsWith('--copy-storage'))
         return wrong(
           'migrate_options',
-          `${option} of migrate_options copies the disk to the other host: without it the guest would go on from another disk there`,
-          'only guests on shared or mirrored disks migrate; migrate="fallback" stops and starts the others',
+          `${option} in migrate_options is not supported, and without the disk copy the guest would continue on a different disk`,
+          'only guests on shared or replicated disks can migrate; migrate="fallback" stops and starts other guests',
         );
-      const hint = ATTRIBUTES[option] ?? 'migrations go without it';
-      return doubtful('migrate_options', `${option} of migrate_options is ignored`, hint);
+      const hint = ATTRIBUTES[option] ?? 'migrations run without this option';
+      return doubtful('migrate_options', `${option} in migrate_options is ignored`, hint);
     });
 }
 
 /** Options in `migrate_options`, without their values. */
 function optionsOf(attributes: Readonly<Record<string, string>>): Options {
-  const words = (attributes['migrate_options'] ?? '').split(/\s+/);
-  return new Set(words.filter((word) => word.startsWith('--')).map((word) => word.split('=')[0] ?? ''));
+  const tokens = (attributes['migrate_options'] ?? '').split(/\s+/);
+  return new Set(tokens.filter((token) => token.startsWith('--')).map((token) => token.split('=')[0] ?? ''));
 }

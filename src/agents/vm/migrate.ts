@@ -21,7 +21,7 @@ import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
 
-/** Time for both libvirts to remove the remains of a failed attempt. */
+/** Time for libvirt on both hosts to clean up after a failed attempt. */
 const CLEANUP_MS: Millis = 20_000;
 const POLL_MS: Millis = 500;
 
@@ -35,11 +35,12 @@ export async function migrateGuest(
   progress: (progress: MigrationProgress) => void,
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const sight = await guest.look();
-  if (sight.kind === 'silent') return failed(sight.words);
-  if (sight.kind === 'absent') return failed('libvirt knows no such guest here');
-  if (!isHere(sight)) return failed(`the guest does not run here: ${stateText(sight.domain)}`);
-  const state = kindOf(sight.domain) === 'running' ? 'running' : 'paused';
+  const observation = await guest.look();
+  if (observation.kind === 'silent') return failed(observation.words);
+  if (observation.kind === 'absent') return failed('the guest is not defined in libvirt on this node');
+  if (!isHere(observation))
+    return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
+  const state = kindOf(observation.domain) === 'running' ? 'running' : 'paused';
   await writeHandoverNote(operation, { role: 'source', guest: state });
   const result = await transfer(guest, target, state === 'running', progress);
   if (!result.ok) {
@@ -72,14 +73,14 @@ async function transfer(
     if (postcopy && end.tooSlow && (await mayRetry(guest, route)))
       return resultOf(await runMigration(guest, route, settings, progress));
     const next = routes[index + 1];
-    if (next === undefined || !(await isOutOfReach(guest, route, end)) || !(await mayRetry(guest, next)))
+    if (next === undefined || !(await isUnreachable(guest, route, end)) || !(await mayRetry(guest, next)))
       return resultOf(end);
   }
   return failed(`${target.nodeName} has no address`);
 }
 
 /** Whether the attempt failed because the target was unreachable, so that another route may work. */
-async function isOutOfReach(
+async function isUnreachable(
   guest: Guest,
   route: Route,
   { answer, ended, hasSent }: JobEnd,
@@ -90,7 +91,7 @@ async function isOutOfReach(
   return guest.driver.tellsProgress && !guest.cancelled() && !(await answers(guest, route));
 }
 
-/** Asks both hosts, and waits while they clean up. An error message does not prove that an attempt left nothing behind. */
+/** Waits until both hosts have cleaned up. An error message does not prove that an attempt left nothing behind. */
 async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
   const { clock } = guest.operation.ports;
   for (
@@ -121,7 +122,7 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
     if (answer.kind !== 'silent') return undefined;
     why = answer.words;
   }
-  return `the guest is paused on ${target.nodeName}, whose libvirt does not answer: ${why}`;
+  return `the guest is paused on ${target.nodeName}, where libvirt does not respond: ${why}`;
 }
 
 /**
@@ -146,5 +147,7 @@ function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {
   if (goesOn !== undefined) return outOfTime(ended === undefined ? goesOn : `${ended}; ${goesOn}`);
   if (ended !== undefined) return failed(ended);
   if (answer.kind === 'refused') return failed(migrationText(answer));
-  return answer.missing ? failed(answer.words) : outOfTime(`${answer.words}: it may still go on`);
+  return answer.missing
+    ? failed(answer.words)
+    : outOfTime(`${answer.words}; the migration may still be in progress`);
 }

@@ -1,4 +1,4 @@
-/** Runs a `virsh migrate`: reports progress, switches to post-copy, ends it when it takes too long or is cancelled. */
+/** Runs `virsh migrate`. Reports progress, switches to post-copy, and aborts the job on timeout or cancellation. */
 import { type Millis, pause } from '#src/host/ports.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { MigrationProgress } from '../agent.ts';
@@ -9,26 +9,26 @@ import { jobText, percentOf } from './job-info.ts';
 import { migrateArguments, type Route } from './migrate-command.ts';
 import type { MigrationSettings } from './settings.ts';
 
-/** Time kept at the end of the operation for cancelling the migration. */
+/** Time reserved at the end of the operation for canceling the migration. */
 export const ABORT_MS: Millis = 60_000;
-const TELL_MS: Millis = 2_000;
-/** Time without any memory sent, after which the target is asked whether it is there at all. */
+const REPORT_MS: Millis = 2_000;
+/** If no memory has been sent after this time, the target is checked for reachability. */
 const QUIET_MS: Millis = 10_000;
-/** Deadline for an answer of libvirt: hosts under load have taken seconds. */
+/** libvirt has taken several seconds to respond on loaded hosts. */
 const ANSWER_MS: Millis = 10_000;
-/** Time from the end of a job to virsh's answer. */
-const LAST_WORD_MS: Millis = 2_000;
+/** Time for virsh to exit after its job has ended. */
+const EXIT_WAIT_MS: Millis = 2_000;
 /** Time for the switch to post-copy, which includes starting QEMU on the target. */
 const SWITCH_MS: Millis = 30_000;
 const SWITCH_RETRY_MS: Millis = 200;
 
 export interface JobEnd {
   readonly answer: Answer;
-  /** Why the migration was ended, in words; undefined when it came to its end by itself. */
+  /** Why Picket aborted the migration; undefined if it did not. */
   readonly ended: string | undefined;
-  /** Why the migration may go on although nobody waits for it any more. */
+  /** Why the migration may still be in progress, although Picket no longer waits for it. */
   readonly goesOn: string | undefined;
-  /** Whether memory has gone to the target. */
+  /** Whether any memory was sent to the target. */
   readonly hasSent: boolean;
   /** The migration was canceled because it reached its time limit. */
   readonly tooSlow?: boolean;
@@ -55,18 +55,18 @@ export async function runMigration(
   const job = callVirsh(steady.operation, guest.uri, args, guest.left(), giveUp.signal);
   void job.then(() => over.abort());
   const watch = watchJob(steady, route, over.signal);
-  /** The guest executes on the target: there is no way back. */
+  /** The guest runs on the target, so the migration cannot be undone. */
   let switched = false;
 
   function reasonToEnd(): string | undefined {
-    // Only virsh's own answer, or the end of the operation's time, ends the wait then.
+    // With such a driver, only the exit of virsh or the operation's deadline ends the wait.
     if (!guest.driver.cancels) return undefined;
-    if (cancel.aborted) return 'it was cancelled';
+    if (cancel.aborted) return 'the migration was canceled';
     if (switched) return undefined;
     if (watch.silence() !== undefined) return watch.silence();
     if (clock.now() - begun < limit) return undefined;
-    if (settings.postcopy) return `it did not switch to post-copy within ${durationText(limit)}`;
-    return `it was not finished within ${durationText(limit)}: the guest may change its memory faster than it can be sent`;
+    if (settings.postcopy) return `the migration did not switch to post-copy within ${durationText(limit)}`;
+    return `the migration timed out after ${durationText(limit)}; the guest may be changing its memory faster than it can be transferred`;
   }
 
   while (!over.signal.aborted) {
@@ -74,24 +74,24 @@ export async function runMigration(
     const ended = over.signal.aborted ? undefined : reasonToEnd();
     if (ended !== undefined) {
       const how: MigrationEnd = switched ? 'post-copy' : await endMigration(steady);
-      // Somebody else may have switched the migration to post-copy.
+      // An operator or another program may have switched the migration to post-copy.
       switched = how === 'post-copy';
       if (!switched || cancel.aborted) {
-        if (how === 'none') await pause(clock, LAST_WORD_MS, over.signal);
+        if (how === 'none') await pause(clock, EXIT_WAIT_MS, over.signal);
         giveUp.abort();
         const tooSlow = !cancel.aborted && watch.silence() === undefined;
-        return { answer: await job, ended, goesOn: wordsOf(how), hasSent: watch.hasSent(), tooSlow };
+        return { answer: await job, ended, goesOn: describeEnd(how), hasSent: watch.hasSent(), tooSlow };
       }
     }
     const { percent, words } = watch.progress();
-    progress({ percent, words: switched ? `goes on at the target, its memory follows: ${words}` : words });
-    // A cancellation that can't be carried out is no reason to look all the time.
+    progress({ percent, words: switched ? `running on the target, transferring memory: ${words}` : words });
+    // A cancellation that cannot take effect must not turn this into a busy loop.
     const wakes = guest.driver.cancels ? [over.signal, cancel] : [over.signal];
-    await pause(clock, settings.postcopy && !switched ? SWITCH_RETRY_MS : TELL_MS, AbortSignal.any(wakes));
+    await pause(clock, settings.postcopy && !switched ? SWITCH_RETRY_MS : REPORT_MS, AbortSignal.any(wakes));
   }
   const answer = await job;
   const follows = switched && answer.kind === 'silent';
-  const goesOn = follows ? wordsOf('post-copy') : undefined;
+  const goesOn = follows ? describeEnd('post-copy') : undefined;
   return { answer, ended: undefined, goesOn, hasSent: watch.hasSent() };
 }
 
@@ -104,12 +104,14 @@ async function switchOver(guest: Guest): Promise<boolean> {
   return isFollowed(await guest.look());
 }
 
-function wordsOf(end: MigrationEnd): string | undefined {
+function describeEnd(end: MigrationEnd): string | undefined {
   if (end === 'none') return undefined;
-  return end === 'post-copy' ? 'the guest goes on at the target, and its memory follows' : end.why;
+  return end === 'post-copy'
+    ? 'the guest is running on the target, and its memory is still being transferred'
+    : end.why;
 }
 
-/** Whether the target's libvirt answers, asked as the libvirt of this host would reach it. */
+/** Whether the target's libvirt responds on the URI that the migration uses. */
 export async function answers(guest: Guest, { uri }: Route, cancel?: AbortSignal): Promise<boolean> {
   return (await callVirsh(guest.operation, uri, ['uri'], ANSWER_MS, cancel)).kind !== 'silent';
 }
@@ -118,19 +120,19 @@ interface JobWatch {
   /** Progress as last reported by libvirt. */
   progress(): MigrationProgress;
   hasSent(): boolean;
-  /** Why the target counts as lost; undefined while it answers. A libvirt that hangs still accepts the connection. */
+  /** Why the target is considered lost, or undefined. A hung libvirt still accepts connections. */
   silence(): string | undefined;
 }
 
 function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   const { clock } = guest.operation.ports;
-  let progress: MigrationProgress = { percent: undefined, words: 'begins' };
+  let progress: MigrationProgress = { percent: undefined, words: 'starting' };
   let sent = 0;
   let silence: string | undefined;
 
-  async function look(): Promise<void> {
+  async function pollProgress(): Promise<void> {
     while (!over.aborted) {
-      await pause(clock, TELL_MS, over);
+      await pause(clock, REPORT_MS, over);
       const answer = await callVirsh(guest.operation, guest.uri, ['domjobinfo', guest.name], ANSWER_MS, over);
       if (answer.kind !== 'done' || answer.job === undefined) continue;
       const info = answer.job;
@@ -139,17 +141,17 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
     }
   }
 
-  async function listen(): Promise<void> {
+  async function checkTarget(): Promise<void> {
     while (!over.aborted && sent === 0 && silence === undefined) {
       await pause(clock, QUIET_MS, over);
       if (over.aborted || sent > 0) return;
       if (!(await answers(guest, route, over)) && !over.aborted)
-        silence = `libvirt on the target does not answer (${route.uri})`;
+        silence = `libvirt on the target does not respond (${route.uri})`;
     }
   }
 
-  void look();
-  void listen();
+  void pollProgress();
+  void checkTarget();
   return {
     progress: () => progress,
     hasSent: () => sent > 0,

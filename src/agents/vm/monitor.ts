@@ -1,4 +1,4 @@
-/** Monitors a guest: asks libvirt, and from depth 10 on also QEMU, the administrator's program and the guest agent. */
+/** Monitors a guest through libvirt. Depth 10 also checks QEMU, the status program and the guest agent. */
 import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isOutOfTurn } from '#src/libvirt/refusal.ts';
@@ -17,32 +17,33 @@ import { runStatusProgram } from './status-program.ts';
 import { isHalted, isLocalQemu, strayGuest } from './stray-guest.ts';
 
 /** Deep checks begin here. */
-const DEEP = 10;
-/** A QEMU that answers nothing for so long hangs; healthy ones take milliseconds, those on a slow disk some seconds. */
+const DEEP_CHECK_DEPTH = 10;
+/** QEMU is considered hung after this long. It normally responds in milliseconds, or in seconds on a slow disk. */
 const QEMU_MS: Millis = 20_000;
 
 const PROBE_PAUSE_MS: Millis = 500;
 
-/** Changes nothing, but a probe ends a migration that nobody watches any more: its answer would not hold otherwise. */
+/** Has no side effects, except that a probe aborts an unsupervised migration, which would invalidate its result. */
 export async function monitorGuest(operation: Operation, depth: number): Promise<MonitorResult> {
   const guest = await openGuest(operation);
-  let sight = await guest.look();
-  if (operation.passive === true) return judgePassively(guest, sight);
-  let result = await judge(guest, sight);
-  // A probe decides whether the guest may run here: it waits for what is about to settle.
-  while (operation.probe === true && result.status === 'unknown' && isPassing(guest, sight)) {
+  let observation = await guest.look();
+  if (operation.passive === true) return judgePassively(guest, observation);
+  let result = await judge(guest, observation);
+  // A probe decides where the guest may start, so it waits for transient states to settle.
+  while (operation.probe === true && result.status === 'unknown' && isTransient(guest, observation)) {
     await guest.wait(PROBE_PAUSE_MS);
-    sight = await guest.look();
-    result = await judge(guest, sight);
+    observation = await guest.look();
+    result = await judge(guest, observation);
   }
   if (operation.probe === true && result.status === 'not-running') return withHandover(guest, result);
-  if (operation.probe === true && isHere(sight) && result.status !== 'unknown') await endHandover(guest);
-  if (result.status !== 'running' || depth < DEEP || sight.kind !== 'known') return result;
+  if (operation.probe === true && isHere(observation) && result.status !== 'unknown')
+    await endHandover(guest);
+  if (result.status !== 'running' || depth < DEEP_CHECK_DEPTH || observation.kind !== 'known') return result;
   return (
-    (await askXen(guest)) ??
-    (await askQemu(guest)) ??
-    (await askProgram(operation)) ??
-    (await askAgent(guest)) ??
+    (await checkXen(guest)) ??
+    (await checkQemu(guest)) ??
+    (await checkProgram(operation)) ??
+    (await checkAgent(guest)) ??
     result
   );
 }
@@ -69,34 +70,34 @@ async function endHandover(guest: Guest): Promise<void> {
   await removeHandoverNote(operation);
 }
 
-/** Only libvirt is asked, because this runs periodically for every guest that belongs to another node. */
-function judgePassively(guest: Guest, sight: Sight): MonitorResult {
-  if (sight.kind === 'known') return judgeKnown(guest, sight.domain);
-  return sight.kind === 'absent'
+/** Queries only libvirt, because this runs periodically for every guest that belongs to another node. */
+function judgePassively(guest: Guest, observation: Sight): MonitorResult {
+  if (observation.kind === 'known') return judgeKnown(guest, observation.domain);
+  return observation.kind === 'absent'
     ? { status: 'not-running', reason: '' }
-    : { status: 'unknown', reason: sight.words };
+    : { status: 'unknown', reason: observation.words };
 }
 
-/** Whether another look may soon say more: libvirt may be about to start, or to be done with the guest. */
-function isPassing(guest: Guest, sight: Sight): boolean {
+/** Whether a retry may be conclusive, because libvirt may be starting up or about to finish a job. */
+function isTransient(guest: Guest, observation: Sight): boolean {
   if (guest.cancelled() || guest.left() <= guest.operation.timeout / 2) return false;
-  return sight.kind === 'silent' ? !sight.missing : isBusy(sight);
+  return observation.kind === 'silent' ? !observation.missing : isBusy(observation);
 }
 
-function isBusy(sight: Sight): boolean {
-  return sight.kind === 'known' && kindOf(sight.domain) === 'busy';
+function isBusy(observation: Sight): boolean {
+  return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
 }
 
-async function judge(guest: Guest, sight: Sight): Promise<MonitorResult> {
-  switch (sight.kind) {
+async function judge(guest: Guest, observation: Sight): Promise<MonitorResult> {
+  switch (observation.kind) {
     case 'known':
-      if (guest.operation.probe === true && isHere(sight)) return judgeStaying(guest);
-      return doubted(guest, judgeKnown(guest, sight.domain));
+      if (guest.operation.probe === true && isHere(observation)) return judgeStaying(guest);
+      return crossCheck(guest, judgeKnown(guest, observation.domain));
     case 'absent':
-      return doubted(guest, { status: 'not-running', reason: 'libvirt knows no such guest' });
+      return crossCheck(guest, { status: 'not-running', reason: 'the guest is not defined in libvirt' });
     case 'silent':
-      if (sight.missing) return { status: 'unknown', reason: sight.words, notInstalled: true };
-      return withoutLibvirt(guest, sight.words);
+      if (observation.missing) return { status: 'unknown', reason: observation.words, notInstalled: true };
+      return withoutLibvirt(guest, observation.words);
   }
 }
 
@@ -107,11 +108,13 @@ async function judgeStaying(guest: Guest): Promise<MonitorResult> {
     return { status: 'unknown', reason: why, ...(migrating && { migrating }) };
   }
   await clearStalePause(guest);
-  const sight = await guest.look();
-  return sight.kind === 'known' ? doubted(guest, judgeKnown(guest, sight.domain)) : judge(guest, sight);
+  const observation = await guest.look();
+  return observation.kind === 'known'
+    ? crossCheck(guest, judgeKnown(guest, observation.domain))
+    : judge(guest, observation);
 }
 
-/** A guest that may yet begin to run, or vanish, goes on for a monitor; a probe has to know. */
+/** A periodic monitor tolerates a guest that may still start or disappear, but a probe needs a definite result. */
 function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResult {
   const result = judgeState(domain, name);
   const kind = operation.probe === true ? kindOf(domain) : undefined;
@@ -121,66 +124,79 @@ function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResu
   if (kind !== undefined && domain.state === 'running' && domain.reason.startsWith('post-copy'))
     return { ...result, status: 'unknown', alive: true };
   if (kind !== 'held') return result;
-  // No advice to let it go on: it may run elsewhere.
+  // The message does not suggest resuming the guest, because it may be running elsewhere.
   return {
     status: 'unknown',
-    reason: `the guest is ${stateText(domain)}: it may be the copy of a migration`,
+    reason: `the guest is ${stateText(domain)} and may be a copy left by a migration`,
   };
 }
 
-/** Asks others than libvirt, too, for a probe: the guest is started elsewhere, or left here, after that answer. */
-async function doubted(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
+/** Verifies libvirt's result against the hypervisor for a probe, which decides whether the guest starts elsewhere. */
+async function crossCheck(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
   if (guest.operation.probe !== true) return result;
-  if (result.status === 'running') return (await askXen(guest)) ?? result;
+  if (result.status === 'running') return (await checkXen(guest)) ?? result;
   if (result.status !== 'not-running') return result;
   const stray = await strayGuest(guest);
   if (stray === undefined) return result;
-  // A Xen that does not answer is no evidence of the guest.
+  // An unresponsive Xen is not evidence that the guest exists.
   const alive =
     !guest.driver.ownsGuests || (await xenDomain(guest.operation.ports.commands, guest.name)) !== undefined;
   return { status: 'unknown', reason: stray, ...(alive && { alive }) };
 }
 
-/** A migration that broke off may leave a guest at its source that will never go on, while libvirt calls it running. */
-async function askXen(guest: Guest): Promise<MonitorResult | undefined> {
+/** An aborted migration may leave the guest permanently halted on the source while libvirt reports it as running. */
+async function checkXen(guest: Guest): Promise<MonitorResult | undefined> {
   if (!(await isHalted(guest))) return undefined;
-  return { status: 'failed', reason: 'Xen has halted the guest, which libvirt calls running (xl list)' };
+  return {
+    status: 'failed',
+    reason: 'Xen has halted the guest, although libvirt reports it as running (see xl list)',
+  };
 }
 
-/** A libvirt that restarts or hangs leaves its guests running: no reason to touch them, as long as they live. */
-async function withoutLibvirt(guest: Guest, words: string): Promise<MonitorResult> {
+/** Guests keep running while libvirt restarts or hangs, so a live guest is not treated as failed. */
+async function withoutLibvirt(guest: Guest, message: string): Promise<MonitorResult> {
   const { operation, name, uri, driver } = guest;
   if (driver.ownsGuests) {
     const domain = await xenDomain(operation.ports.commands, name);
     const alive = domain === 'runs' || domain === 'paused';
-    if (operation.probe === true) return { status: 'unknown', reason: words, ...(alive && { alive }) };
-    if (alive) return { status: 'degraded', reason: `${words}; Xen has the guest` };
-    // A host that is too busy to answer is no reason to stop its guests: a dead one is found when it answers again.
-    if (domain === undefined) return { status: 'degraded', reason: `${words}, nor does Xen (xl list)` };
+    if (operation.probe === true) return { status: 'unknown', reason: message, ...(alive && { alive }) };
+    if (alive) return { status: 'degraded', reason: `${message}; the guest still exists in Xen` };
+    // An overloaded host is no reason to stop its guests. A dead guest is detected once the host responds again.
+    if (domain === undefined)
+      return { status: 'degraded', reason: `${message}; Xen does not respond either (xl list)` };
   }
-  if (!isLocalQemu(uri) || operation.cancel.aborted) return { status: 'unknown', reason: words };
+  if (!isLocalQemu(uri) || operation.cancel.aborted) return { status: 'unknown', reason: message };
   const trace = await findQemu(operation.ports.files, name);
   switch (trace.kind) {
     case 'lives':
-      // Nobody can tell what the guest does: for a probe that is too little to call it running.
-      if (operation.probe === true) return { status: 'unknown', reason: words, alive: true };
-      return { status: 'degraded', reason: `${words}; the QEMU of the guest lives (pid ${trace.pid})` };
+      // The guest's state is unknown, so a probe cannot report it as running.
+      if (operation.probe === true) return { status: 'unknown', reason: message, alive: true };
+      return {
+        status: 'degraded',
+        reason: `${message}; the guest's QEMU process is alive (pid ${trace.pid})`,
+      };
     case 'gone':
-      return { status: 'not-running', reason: `${words}; no QEMU of the guest and no libvirt runs here` };
+      return {
+        status: 'not-running',
+        reason: `${message}; neither libvirt nor the guest's QEMU process is running`,
+      };
     case 'unclear':
-      return { status: 'unknown', reason: `${words}; no QEMU of the guest was found, but ${trace.why}` };
+      return {
+        status: 'unknown',
+        reason: `${message}; the guest's QEMU process was not found, but ${trace.why}`,
+      };
   }
 }
 
-/** Asks a question that goes through QEMU's monitor. Unlike `qemu-monitor-command` it leaves no taint on the guest. */
-async function askQemu(guest: Guest): Promise<MonitorResult | undefined> {
+/** Sends a query that goes through the QEMU monitor. Unlike `qemu-monitor-command`, it does not taint the guest. */
+async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   if (!guest.driver.asksInside) return undefined;
-  // Time must be left to ask libvirt afterwards.
+  // Half of the time is reserved for querying libvirt afterward.
   const limit = Math.min(QEMU_MS, guest.left() / 2);
   const answer = await guest.call(['domstats', '--iothread', guest.name], limit);
   if (answer.kind === 'done') return undefined;
   const after = await judge(guest, await guest.look());
-  // The guest, or libvirt, may have ended meanwhile.
+  // The guest or libvirt may have exited during the query.
   if (after.status !== 'running') return after;
   if (answer.kind === 'silent' && !answer.late) return { status: 'degraded', reason: answer.words };
   if (answer.kind === 'refused' && !isOutOfTurn(answer)) return undefined;
@@ -188,31 +204,31 @@ async function askQemu(guest: Guest): Promise<MonitorResult | undefined> {
   if (busy !== undefined)
     return {
       status: 'degraded',
-      reason: `QEMU can't be asked while libvirt is busy with the guest (${busy})`,
+      reason: `cannot query QEMU while libvirt is busy with the guest (${busy})`,
     };
   return {
     status: 'failed',
-    reason: `QEMU hangs: libvirt calls the guest running, but its monitor does not answer (${answer.words})`,
+    reason: `QEMU is hung: libvirt reports the guest as running, but the QEMU monitor does not respond (${answer.words})`,
   };
 }
 
-async function askProgram(operation: Operation): Promise<MonitorResult | undefined> {
+async function checkProgram(operation: Operation): Promise<MonitorResult | undefined> {
   const { statusProgram } = guestSettings(operation.resource.attributes);
   if (statusProgram === undefined) return undefined;
   const why = await runStatusProgram(operation, statusProgram, operation.timeout);
   return why === undefined ? undefined : { status: 'failed', reason: why };
 }
 
-/** Asks the guest agent, if it is connected: one that was stopped inside the guest says nothing about the guest. */
-async function askAgent(guest: Guest): Promise<MonitorResult | undefined> {
+/** Checks the guest agent if it is connected. A stopped agent does not imply that the guest is unhealthy. */
+async function checkAgent(guest: Guest): Promise<MonitorResult | undefined> {
   if (!guest.driver.asksInside) return undefined;
   const live = await guest.call(['dumpxml', guest.name]);
   if (live.kind !== 'done' || parseDomain(live.stdout)?.agent !== 'connected') return undefined;
-  // libvirt gives an agent 5 s to answer.
+  // libvirt waits up to 5 s for the agent.
   const answer = await guest.call(['domtime', guest.name]);
   if (answer.kind === 'done') return undefined;
   return {
     status: 'degraded',
-    reason: `the guest agent does not answer: the guest may hang (${answer.words})`,
+    reason: `the guest agent does not respond, so the guest may be hung (${answer.words})`,
   };
 }

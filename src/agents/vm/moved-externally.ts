@@ -1,24 +1,24 @@
 /**
- * Guests that somebody has migrated away by hand. Such a guest is off here and runs on another host, perhaps outside
- * the cluster: a stop that called it stopped would have it started a second time. Known until a start is
- * ordered or the host boots.
+ * Detects guests that were migrated away manually. Such a guest is off here but runs on another host, possibly outside
+ * the cluster, so reporting it as stopped would start a second copy. The state lasts until the next start or reboot.
  */
 import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { instanceName } from '../instance.ts';
 import { kindOf } from './domain-state.ts';
 import type { Sight } from './guest.ts';
 
+/** Contains the frozen phrase from wire/released-phrases.ts, which would otherwise be appended. */
 export const MOVED_EXTERNALLY =
-  'the guest was migrated to another host, and not by Picket, so it may run there: bring it back with virsh migrate, or end it there';
+  'the guest was migrated to another host, and not by Picket, so it may be running there. Migrate it back with virsh migrate, or stop it on that host';
 
 export interface Residents {
-  /** Whether the guest was seen running here, also by an earlier daemon, and Picket has not sent it away since. */
+  /** Whether this or an earlier daemon saw the guest running here, and Picket has not migrated it since. */
   has(operation: Operation): Promise<boolean>;
-  /** Notes a guest that runs here. Never rejects. */
+  /** Records that the guest is running here. Never rejects. */
   note(operation: Operation): Promise<void>;
-  /** Forgets a guest that Picket migrates, knowing where to, or starts, having looked for it elsewhere. Never rejects. */
+  /** Clears the record before Picket itself migrates or starts the guest. Never rejects. */
   forget(operation: Operation): Promise<void>;
-  /** Takes note of a monitor's result and corrects it: a guest that was moved away by hand is `unknown`. */
+  /** Records a monitor result, and changes it to `unknown` if the guest was migrated away manually. */
   judge(operation: Operation, result: MonitorResult): Promise<MonitorResult>;
 }
 
@@ -30,7 +30,7 @@ export function createResidents(): Residents {
     await operation.ports.files.remove(noteOf(operation)).catch(() => undefined);
   }
 
-  /** A later daemon has to know it, too: a frozen guest is not monitored before it is thawed. */
+  /** The record is stored on disk for later daemons, because a frozen guest is not monitored until it is unfrozen. */
   async function note(operation: Operation): Promise<void> {
     const { name } = operation.resource;
     if (names.has(name)) return;
@@ -41,7 +41,7 @@ export function createResidents(): Residents {
       await files.makeFolder(path.slice(0, path.lastIndexOf('/')), 0o755);
       await files.writeDurably(path, new Uint8Array());
     } catch {
-      // Without the note this daemon knows it all the same.
+      // This daemon still has the record in memory.
     }
   }
 
@@ -58,9 +58,9 @@ export function createResidents(): Residents {
       if (result.status === 'running') await note(operation);
       if (result.status !== 'not-running') return result;
       const isMoved = result.migrated === true && (await has(operation));
-      // Moved while no daemon was there: the monitor that follows finds it gone, as that of the daemon before would have.
+      // The guest moved while no daemon was running. The next monitor detects that, as the previous daemon would have.
       if (isMoved && operation.unseen === true) return { status: 'running', reason: '' };
-      // Any other probe asks what is here, and nothing else.
+      // Other probes only report what is on this host.
       if (operation.probe === true) return result;
       if (isMoved) return { status: 'unknown', reason: MOVED_EXTERNALLY };
       await forget(operation);
@@ -69,11 +69,15 @@ export function createResidents(): Residents {
   };
 }
 
-/** An empty file in a folder that does not survive a boot, as no guest does. */
+/** The record is an empty file in the run directory, which, like the guest, does not survive a reboot. */
 function noteOf({ runFolder, resource }: Pick<Operation, 'runFolder' | 'resource'>): string {
   return `${runFolder}/running-guests/${instanceName('vm:', resource.name)}`;
 }
 
-export function isMovedExternally(sight: Sight): boolean {
-  return sight.kind === 'known' && kindOf(sight.domain) === 'off' && sight.domain.reason === 'migrated';
+export function isMovedExternally(observation: Sight): boolean {
+  return (
+    observation.kind === 'known' &&
+    kindOf(observation.domain) === 'off' &&
+    observation.domain.reason === 'migrated'
+  );
 }

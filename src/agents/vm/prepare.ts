@@ -1,4 +1,4 @@
-/** Checks, on the target of a migration, whether it can take the guest, before anything of the guest is touched. */
+/** Verifies that a migration's target can receive the guest, before the guest is touched. */
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { failed } from '#src/agents/outcome-messages.ts';
@@ -12,18 +12,18 @@ import { removeHandoverNote, writeHandoverNote } from './handover-note.ts';
 import { guestSettings } from './settings.ts';
 
 const LIBVIRT_MS: Millis = 5_000;
-/** Time for the copy of an earlier migration to vanish by itself; then it is ended. */
+/** Time for a copy from an earlier migration to disappear before it is destroyed. */
 const COPY_MS: Millis = 2_000;
-const LOOK_PAUSE_MS: Millis = 200;
-/** Memory that QEMU needs beside the guest's, and the host beside QEMU. */
+const POLL_MS: Millis = 200;
+/** Memory reserved for QEMU's overhead and for the host. */
 const SPARE_KIB = 256 * 1024;
-/** Memory that Xen needs for a guest beside its own: a fixed part, and one of so many parts of the guest's. */
+/** Xen's memory overhead per guest: a fixed amount plus a fraction of the guest's memory. */
 const XEN_SPARE_KIB = 32 * 1024;
 const XEN_SPARE_PART = 64;
 
 export async function prepareGuest(operation: Operation): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const why = (await freeTheName(guest)) ?? (await lacksMemory(guest));
+  const why = (await removeLeftovers(guest)) ?? (await lacksMemory(guest));
   if (why !== undefined) return failed(why);
   // A source of an earlier release never confirms a handover, so a guest that an operator paused would be destroyed.
   await (operation.coordinatorResumes
@@ -32,32 +32,33 @@ export async function prepareGuest(operation: Operation): Promise<OperationResul
   return { ok: true };
 }
 
-/** Makes sure that nothing of the guest is here. Only a copy that executes nothing is ended. */
-async function freeTheName(guest: Guest): Promise<string | undefined> {
+/** Ensures that no instance of the guest exists here. Only a copy that is not executing is destroyed. */
+async function removeLeftovers(guest: Guest): Promise<string | undefined> {
   const { clock } = guest.operation.ports;
   const end = clock.now() + COPY_MS;
-  let sight = await lookPatiently(guest, LIBVIRT_MS);
+  let observation = await lookPatiently(guest, LIBVIRT_MS);
   for (;;) {
-    if (sight.kind === 'silent') return sight.words;
-    if (sight.kind === 'absent') return undefined;
-    const kind = kindOf(sight.domain);
+    if (observation.kind === 'silent') return observation.words;
+    if (observation.kind === 'absent') return undefined;
+    const kind = kindOf(observation.domain);
     if (kind === 'off') {
       const answer = await guest.call(['autostart', '--disable', guest.name]);
       return answer.kind === 'silent' ? answer.words : undefined;
     }
-    const words = stateText(sight.domain);
-    if (kind !== 'copy' && kind !== 'held') return `the guest is here already: ${words}`;
-    if (guest.cancelled() || guest.left() <= 0) return `the copy of an earlier migration is here: ${words}`;
+    const state = stateText(observation.domain);
+    if (kind !== 'copy' && kind !== 'held') return `the guest is already on this node: ${state}`;
+    if (guest.cancelled() || guest.left() <= 0)
+      return `a copy from an earlier migration is still on this node: ${state}`;
     if (clock.now() >= end) {
-      guest.operation.log.warn({ state: words }, 'ending the copy of an earlier migration');
+      guest.operation.log.warn({ state: state }, 'destroying a copy from an earlier migration');
       await guest.call(['destroy', guest.name], 30_000);
     }
-    await guest.wait(LOOK_PAUSE_MS);
-    sight = await guest.look();
+    await guest.wait(POLL_MS);
+    observation = await guest.look();
   }
 }
 
-/** The guest's definition, from its file or libvirt. A broken file is no hindrance: the guest brings its definition. */
+/** Reads the definition from its file or from libvirt. A broken file is harmless, as the migration brings its own. */
 async function definitionHere(guest: Guest): Promise<DomainDefinition | undefined> {
   const answer = await guest.call(['dumpxml', '--inactive', guest.name]);
   const found = await findDefinition(guest, answer.kind === 'done');
@@ -65,7 +66,7 @@ async function definitionHere(guest: Guest): Promise<DomainDefinition | undefine
   return answer.kind === 'done' ? parseDomain(answer.stdout) : undefined;
 }
 
-/** Why this host has too little memory. If anything else is missing, libvirt refuses; the guest stays where it is. */
+/** Checks only free memory. If anything else is missing, libvirt refuses the migration and the guest stays put. */
 async function lacksMemory(guest: Guest): Promise<string | undefined> {
   const definition = await definitionHere(guest);
   const { memoryMiB } = guestSettings(guest.operation.resource.attributes);
@@ -78,10 +79,10 @@ async function lacksMemory(guest: Guest): Promise<string | undefined> {
   if (available === undefined || available >= needed + spare) return undefined;
   const mebi = (size: number): number => Math.round(size / 1024);
   const keeper = ownsGuests ? 'Xen' : 'the host';
-  return `too little memory: the guest needs ${mebi(needed)} MiB, and ${mebi(available)} MiB are free, ${mebi(spare)} of which ${keeper} keeps`;
+  return `not enough memory: the guest needs ${mebi(needed)} MiB, but only ${mebi(available)} MiB are free, of which ${mebi(spare)} MiB are reserved for ${keeper}`;
 }
 
-/** KiB that guests could have without any swapping, by the kernel's estimate. Undefined when it is not told. */
+/** The kernel's estimate of the memory available without swapping, in KiB. Undefined if unknown. */
 export async function availableKiB(files: Pick<Files, 'read'>): Promise<number | undefined> {
   const data = await files.read('/proc/meminfo').catch(() => undefined);
   const found = /^MemAvailable:\s*(\d+) kB$/m.exec(new TextDecoder().decode(data));

@@ -1,50 +1,50 @@
-/** Whether a guest's QEMU lives, from /proc: for when libvirt, which would know, does not answer. */
+/** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
 import type { Files } from '#src/host/ports.ts';
 
 export type QemuTrace =
   | { readonly kind: 'lives'; readonly pid: number }
-  /** No QEMU of the guest, and no libvirt that could start one. */
+  /** There is no QEMU process for the guest, and no libvirt daemon that could start one. */
   | { readonly kind: 'gone' }
-  /** No QEMU of the guest was found, but it can't be ruled out. */
+  /** No QEMU process was found, but one cannot be ruled out. */
   | { readonly kind: 'unclear'; readonly why: string };
 
-/** libvirt's daemons that start guests: the one for all, and the one for QEMU. */
+/** The libvirt daemons that start guests: the monolithic one and the modular one for QEMU. */
 const STARTERS = new Set(['libvirtd', 'virtqemud']);
 
-/** Processes that are read at a time. */
-const AT_ONCE = 32;
+/** Number of processes to read concurrently. */
+const BATCH_SIZE = 32;
 
 type Proc = Pick<Files, 'read' | 'list'>;
-/** Pids by the names of guests. */
+/** PIDs by guest name. */
 type Qemus = ReadonlyMap<string, number>;
 
-/** The look at all processes that is under way, and the one that begins after it. */
-const looks = new WeakMap<Proc, { readonly now: Promise<Qemus>; next?: Promise<Qemus> }>();
+/** The process scan in progress, and the one queued after it. */
+const scans = new WeakMap<Proc, { readonly now: Promise<Qemus>; next?: Promise<Qemus> }>();
 
 /**
- * A guest's QEMU process, if its first thread lives. Cheaper than {@link findQemu}, which proves an absence. The guests of a
- * takeover share their looks; who asks during one gets the next, so no answer is older than its question.
+ * Returns the PID of the guest's QEMU if its main thread is alive. Cheaper than {@link findQemu}, which proves absence.
+ * Concurrent callers share scans. A call during a scan waits for the next one, so no result predates its request.
  */
 export async function livingQemu(files: Proc, name: string): Promise<number | undefined> {
-  const look = looks.get(files);
-  if (look !== undefined) look.next ??= look.now.then(() => beginLook(files));
-  return (await (look?.next ?? beginLook(files))).get(name);
+  const scan = scans.get(files);
+  if (scan !== undefined) scan.next ??= scan.now.then(() => beginScan(files));
+  return (await (scan?.next ?? beginScan(files))).get(name);
 }
 
-function beginLook(files: Proc): Promise<Qemus> {
+function beginScan(files: Proc): Promise<Qemus> {
   const now = allQemus(files).finally(() => {
-    if (looks.get(files)?.next === undefined) looks.delete(files);
+    if (scans.get(files)?.next === undefined) scans.delete(files);
   });
-  looks.set(files, { now });
+  scans.set(files, { now });
   return now;
 }
 
 async function allQemus(files: Proc): Promise<Qemus> {
   const pids = (await files.list('/proc').catch(() => [])).filter((entry) => /^\d+$/.test(entry));
   const found = new Map<string, number>();
-  for (let at = 0; at < pids.length; at += AT_ONCE) {
-    const reads = pids.slice(at, at + AT_ONCE).map(async (pid) => {
-      const guest = guestOf(await wordsOf(files, pid));
+  for (let at = 0; at < pids.length; at += BATCH_SIZE) {
+    const reads = pids.slice(at, at + BATCH_SIZE).map(async (pid) => {
+      const guest = guestOf(await commandLineOf(files, pid));
       if (guest !== undefined) found.set(guest, Number(pid));
     });
     await Promise.all(reads);
@@ -52,44 +52,44 @@ async function allQemus(files: Proc): Promise<Qemus> {
   return found;
 }
 
-/** For the QEMU of the system's libvirt only. Proves an absence by reading every process of the host in turn. */
+/** Only for qemu:///system. Proves that no QEMU exists by reading every process on the host in turn. */
 export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
-  // A host on which libvirt does not answer is busy, and all its guests ask at once: the slow way would outlast their monitors.
+  // When libvirt is unresponsive, the host is busy and all guests are checked concurrently. The slow scan would time out.
   const living = await livingQemu(files, name);
   if (living !== undefined) return { kind: 'lives', pid: living };
   let pids: readonly string[];
   try {
     pids = (await files.list('/proc')).filter((entry) => /^\d+$/.test(entry));
   } catch {
-    return { kind: 'unclear', why: '/proc can not be read' };
+    return { kind: 'unclear', why: '/proc cannot be read' };
   }
-  if (pids.length === 0) return { kind: 'unclear', why: '/proc shows no process' };
+  if (pids.length === 0) return { kind: 'unclear', why: '/proc lists no processes' };
   let why: string | undefined;
   for (const pid of pids) {
     const found = await processOf(files, pid);
     if (found === undefined) continue;
     if (guestOf(found.words) === name) return { kind: 'lives', pid: Number(pid) };
-    if (isStarter(found)) why ??= `${found.program} (pid ${pid}) runs and may be about to start it`;
-    // A QEMU whose first thread has ended no longer says whose it is, while its other threads may still write.
-    if (found.words.length === 0 && isQemu(found.program)) why ??= `a QEMU is ending (pid ${pid})`;
+    if (isStarter(found)) why ??= `${found.program} (pid ${pid}) is running and may be about to start it`;
+    // Once its main thread has exited, a QEMU process has no command line, but its other threads may still write.
+    if (found.words.length === 0 && isQemu(found.program)) why ??= `a QEMU process is exiting (pid ${pid})`;
   }
   return why === undefined ? { kind: 'gone' } : { kind: 'unclear', why };
 }
 
 interface Process {
   readonly program: string;
-  /** Command line of the process; empty for a zombie and for threads of the kernel. */
+  /** The command line, which is empty for zombies and kernel threads. */
   readonly words: readonly string[];
 }
 
-/** The process; undefined when it has ended. */
+/** Returns undefined if the process has exited. */
 async function processOf(files: Pick<Files, 'read'>, pid: string): Promise<Process | undefined> {
   const name = await textOf(files, `/proc/${pid}/comm`);
   if (name === undefined) return undefined;
-  return { program: name.trimEnd(), words: await wordsOf(files, pid) };
+  return { program: name.trimEnd(), words: await commandLineOf(files, pid) };
 }
 
-async function wordsOf(files: Pick<Files, 'read'>, pid: string): Promise<readonly string[]> {
+async function commandLineOf(files: Pick<Files, 'read'>, pid: string): Promise<readonly string[]> {
   const line = await textOf(files, `/proc/${pid}/cmdline`);
   return (line ?? '').split('\0').filter((word) => word !== '');
 }
@@ -100,7 +100,7 @@ function guestOf(words: readonly string[]): string | undefined {
   return /^guest=((?:[^,]|,,)*)/.exec(value ?? '')?.[1]?.replaceAll(',,', ',');
 }
 
-/** Whether the process can start guests, by its command line too: before it becomes a QEMU, it has a thread's name. */
+/** Also checks the command line, because a forked child has the name of a libvirt thread until it executes QEMU. */
 function isStarter({ program, words }: Process): boolean {
   return STARTERS.has(program) || STARTERS.has(words[0]?.split('/').at(-1) ?? '');
 }

@@ -1,7 +1,7 @@
 /**
- * rgmanager's `snapshot`: a stop saves the guest with its memory to a file in a shared folder, a start goes on from
- * there. A saved memory fits the disk as it was at that moment, and no other: so the file is there only from a stop to
- * the next start. While it can't be taken away the guest does not start.
+ * rgmanager's `snapshot`: a stop saves the guest's memory to a shared directory, and a start restores it. The image
+ * matches the disk only as it was at that moment, so it must exist only between a stop and the next start. The guest
+ * does not start unless the image can be moved out of the way.
  */
 
 import { agentEnvironment } from '#src/agents/environment.ts';
@@ -12,51 +12,51 @@ import { uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { guestSettings } from './settings.ts';
 
-/** Time that a large memory takes to a slow disk; the operation's own deadline ends it sooner. */
+/** Time to write a large memory image to a slow disk. The operation's deadline still applies. */
 const LONG_MS: Millis = 30 * 60_000;
-const LOOK_AGAIN_MS: Millis = 200;
+const POLL_MS: Millis = 200;
 
 /**
- * True when the guest goes on from its image; undefined when there is none, or it can't be used: then the guest boots.
- * A string says why the guest may not start.
+ * Returns true if the guest was restored, and undefined if it must boot because there is no usable image. A string is
+ * the reason why the guest must not start.
  */
 export async function restoreGuest(guest: Guest): Promise<true | undefined | string> {
   const { log, ports } = guest.operation;
-  const snapshot = folderOf(guest);
+  const snapshot = snapshotDirectory(guest);
   if (snapshot === undefined) return undefined;
   const image = `${snapshot}/${guest.name}`;
   const used = `${image}.used`;
   try {
     if ((await ports.files.stat(snapshot))?.kind !== 'folder')
-      return `there is no folder ${snapshot} (snapshot): is it mounted? A memory that was saved there would be lost`;
+      return `snapshot directory ${snapshot} does not exist, so any memory saved there would be lost; check that it is mounted`;
     if ((await ports.files.stat(image)) === undefined) return undefined;
-    // From here on nobody finds the image a second time, whatever happens to this host.
+    // After the rename, the image cannot be restored a second time, even if this host fails.
     await ports.files.rename(image, used);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
-    return `the saved memory ${image} can't be taken, and a later start would take it for this guest's: ${error.message}`;
+    return `cannot rename the saved memory ${image}, which a later start would wrongly restore: ${error.message}`;
   }
   if (await isOutdated(guest, used)) {
     log.warn(
       { image: used },
-      'the guest has run here since it was saved, so its disk is another one; it boots',
+      'the guest has run here since it was saved, so the image no longer matches its disk; booting instead',
     );
     return undefined;
   }
   const answer = await guest.call(['restore', used], guest.left());
   if (answer.kind !== 'done') {
-    log.warn({ reason: answer.words, image: used }, 'the saved guest can not be restored; it boots');
+    log.warn({ reason: answer.words, image: used }, 'cannot restore the saved guest; booting instead');
     return undefined;
   }
   await ports.files.remove(used).catch(() => log.info({ image: used }, 'cannot remove a used image'));
   return true;
 }
 
-function folderOf({ driver, operation }: Guest): string | undefined {
+function snapshotDirectory({ driver, operation }: Guest): string | undefined {
   return 'snapshot' in driver.lacks ? undefined : guestSettings(operation.resource.attributes).snapshot;
 }
 
-/** Whether the guest has run since it was saved (by hand, or without `snapshot`), or the image's time can't be told. */
+/** Whether the guest has run since it was saved (manually or without `snapshot`), or the image's age is unknown. */
 async function isOutdated({ name, operation }: Guest, image: string): Promise<boolean> {
   const began = await lastRunHere(operation.ports.files, name);
   if (began === undefined) return false;
@@ -70,35 +70,35 @@ async function isOutdated({ name, operation }: Guest, image: string): Promise<bo
   return !(found.kind === 'exited' && 1000 * Number.parseFloat(found.stdout) > began);
 }
 
-/** With `snapshot`: saves the guest, which is off then. A failed save leaves no file behind. */
+/** With `snapshot`, saves the guest, which stops it. A failed save leaves no file behind. */
 export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
   const { log, ports } = guest.operation;
-  const snapshot = folderOf(guest);
+  const snapshot = snapshotDirectory(guest);
   if (snapshot === undefined) return;
   const image = `${snapshot}/${guest.name}`;
   const answer = await guest.call(['save', guest.name, image], Math.min(limit, LONG_MS));
   if (answer.kind === 'done') return;
-  log.warn({ reason: answer.words }, 'the guest can not be saved; it is shut down');
+  log.warn({ reason: answer.words }, 'cannot save the guest; shutting it down instead');
   if (answer.kind === 'silent' && (await isSavedAfterAll(guest))) return;
   await ports.files
     .remove(image)
     .catch((error: unknown) => log.warn({ image, error }, 'cannot remove an old or unfinished image'));
 }
 
-/** Whether the guest was saved although virsh was given up: libvirt's job goes on without it, and is cancelled here. */
+/** Whether the save completed after virsh timed out. The libvirt job continues without virsh, and is canceled here. */
 async function isSavedAfterAll(given: Guest): Promise<boolean> {
   const guest = await uncancelled(given);
   for (;;) {
-    const sight = await guest.look();
-    const kind = sight.kind === 'known' ? kindOf(sight.domain) : undefined;
+    const observation = await guest.look();
+    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
     if (kind !== 'passing') return kind !== 'running';
     if (guest.left() <= 0) return true;
     await guest.call(['domjobabort', guest.name]);
-    await guest.wait(LOOK_AGAIN_MS);
+    await guest.wait(POLL_MS);
   }
 }
 
-/** Time of the last start (wall-clock ms), also of one by a migration; undefined when there is no trace of any. */
+/** Wall-clock time of the last start or incoming migration, from the QEMU log. Undefined if there is none. */
 async function lastRunHere(files: Pick<Files, 'read'>, name: string): Promise<Millis | undefined> {
   const data = await files.read(`/var/log/libvirt/qemu/${name}.log`).catch(() => undefined);
   const text = new TextDecoder().decode(data);

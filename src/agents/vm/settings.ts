@@ -1,4 +1,4 @@
-/** A guest's attributes as its agent works with them. The configuration was checked before, so reading is lenient. */
+/** Parses a guest's attributes. Parsing is lenient because the configuration has already been validated. */
 import type { Millis } from '#src/host/ports.ts';
 import { QEMU_URI, XEN_URI } from '#src/libvirt/host-uri.ts';
 import { durationOf } from '../attributes.ts';
@@ -24,7 +24,7 @@ export interface GuestSettings {
 export function guestSettings(attributes: Attributes): GuestSettings {
   return {
     xmlfile: text(attributes, 'xmlfile'),
-    path: (text(attributes, 'path') ?? '').split(':').filter((folder) => folder !== ''),
+    path: (text(attributes, 'path') ?? '').split(':').filter((directory) => directory !== ''),
     snapshot: text(attributes, 'snapshot')?.replace(/\/+$/, ''),
     statusProgram: programOf(attributes),
     noKill: isOn(attributes['no_kill'], false),
@@ -35,7 +35,7 @@ export function guestSettings(attributes: Attributes): GuestSettings {
 
 export interface MigrationSettings {
   readonly pause: boolean;
-  /** Hosts for migrations, by the node's name in lower case. */
+  /** Migration hosts, keyed by lowercase node name. */
   readonly mapping: ReadonlyMap<string, string>;
   readonly uri: string | undefined;
   readonly transport: string;
@@ -86,7 +86,7 @@ export function hypervisorUri(attributes: Attributes): string | undefined {
   }
 }
 
-/** rgmanager's own default was "0" for a time. */
+/** Some rgmanager versions used "0" as the default. */
 function programOf(attributes: Attributes): string | undefined {
   const program = text(attributes, 'status_program');
   return program === '0' ? undefined : program;

@@ -1,16 +1,21 @@
 /**
- * A guest that runs while libvirt calls it paused, for good: its driver for Xen says so at the source of a migration that
- * was refused before Xen had stopped the guest.
+ * libvirt's Xen driver keeps reporting a running guest as paused if a migration was refused before Xen had stopped the
+ * guest on the source.
  */
 import { runXl } from '#src/libvirt/xl.ts';
 import { kindOf } from './domain-state.ts';
 import type { Guest } from './guest.ts';
 
-/** Puts libvirt right, which takes only the resume of a guest that is paused; the guest stands still for a moment. */
+/** Corrects libvirt's state. libvirt resumes only a guest that really is paused, so the guest is paused briefly. */
 export async function clearStalePause(guest: Guest): Promise<void> {
   if (!guest.driver.ownsGuests) return;
-  const sight = await guest.look();
-  if (sight.kind !== 'known' || sight.domain.state !== 'paused' || kindOf(sight.domain) !== 'running') return;
+  const observation = await guest.look();
+  if (
+    observation.kind !== 'known' ||
+    observation.domain.state !== 'paused' ||
+    kindOf(observation.domain) !== 'running'
+  )
+    return;
   const { commands } = guest.operation.ports;
   await runXl(commands, 'pause', guest.name);
   const answer = await guest.call(['resume', guest.name]);

@@ -1,4 +1,4 @@
-/** Starts a guest: nothing counts as started but a guest that libvirt calls running. */
+/** Starts a guest. The start succeeds only once libvirt reports the guest as running. */
 
 import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -15,129 +15,133 @@ import { runStatusProgram } from './status-program.ts';
 import { strayGuest } from './stray-guest.ts';
 import { endJob, PATIENCE_MS } from './stuck-job.ts';
 
-/** Longest wait for libvirt: it may be restarting. */
+/** How long to wait for libvirt, which may be restarting. */
 const LIBVIRT_MS: Millis = 10_000;
-/** Time for a guest that is ending, before it is destroyed. */
+/** Time for a guest that is shutting down to finish before it is destroyed. */
 const ENDING_MS: Millis = 10_000;
 const PROGRAM_PAUSE_MS: Millis = 5_000;
-const LOOK_PAUSE_MS: Millis = 200;
+const POLL_MS: Millis = 200;
 
 export async function startGuest(operation: Operation): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const first = await staying(guest, await lookPatiently(guest, LIBVIRT_MS));
-  const sight = typeof first === 'string' ? first : await cleared(guest, first);
-  if (typeof sight === 'string') return failed(sight);
+  const first = await afterMigration(guest, await lookPatiently(guest, LIBVIRT_MS));
+  const observation = typeof first === 'string' ? first : await clearObstacles(guest, first);
+  if (typeof observation === 'string') return failed(observation);
   await removeHandoverNote(operation);
-  if (!isRunning(sight)) {
+  if (!isRunning(observation)) {
     const why =
       (await strayGuest(guest)) ??
-      (await defineGuest(guest, sight.kind === 'known')) ??
-      (guest.cancelled() ? 'cancelled' : ((await restoreGuest(guest)) ?? (await boot(guest))));
+      (await defineGuest(guest, observation.kind === 'known')) ??
+      (guest.cancelled() ? 'canceled' : ((await restoreGuest(guest)) ?? (await boot(guest))));
     if (typeof why === 'string') return guest.left() <= 0 ? outOfTime(why) : failed(why);
     const running = await untilRunning(guest);
     if (!running.ok) return running;
   }
-  return untilContent(guest);
+  return untilHealthy(guest);
 }
 
-/** Sight of the guest once no migration leads away. A string if it may go on elsewhere: started here, it runs twice. */
-async function staying(guest: Guest, sight: Sight): Promise<Sight | string> {
-  if (!isRunning(sight)) return sight;
+/** Returns the state after aborting any outgoing migration, or an error if the guest may be running elsewhere. */
+async function afterMigration(guest: Guest, observation: Sight): Promise<Sight | string> {
+  if (!isRunning(observation)) return observation;
   const end = await endMigration(guest);
   if (typeof end === 'object') return end.why;
   const now = await guest.look();
   const gone = now.kind === 'known' && now.domain.reason === 'migrated' && !isRunning(now);
-  return gone ? 'the guest has just gone to another host' : now;
+  return gone ? 'the guest has just migrated to another host' : now;
 }
 
-/** Clears what stands in the way of a start, so that the guest runs or is off then; a string says why it can't. */
-async function cleared(guest: Guest, sight: Sight): Promise<Sight | string> {
+/** Removes obstacles to a start, so that the guest is either running or off. Returns an error message on failure. */
+async function clearObstacles(guest: Guest, observation: Sight): Promise<Sight | string> {
   const { log, ports } = guest.operation;
   const began = ports.clock.now();
-  for (let now = sight; ; now = await guest.look()) {
+  for (let now = observation; ; now = await guest.look()) {
     if (now.kind === 'silent') return now.words;
     if (now.kind === 'absent') return now;
     const kind = kindOf(now.domain);
     if (kind === 'running' || kind === 'off') return now;
-    if (guest.cancelled()) return 'cancelled';
+    if (guest.cancelled()) return 'canceled';
     if (kind === 'source') return judgeState(now.domain, guest.name).reason;
-    const words = stateText(now.domain);
-    if (guest.left() <= 0) return `the guest is ${words}`;
+    const description = stateText(now.domain);
+    if (guest.left() <= 0) return `the guest is ${description}`;
     const waited = ports.clock.now() - began;
     if ((kind === 'busy' && waited < PATIENCE_MS) || (kind === 'passing' && waited < ENDING_MS)) {
-      await guest.wait(LOOK_PAUSE_MS);
+      await guest.wait(POLL_MS);
     } else if (kind === 'busy') {
       await endJob(guest);
     } else {
       // A paused guest is never resumed here: the disks may have been written on another node since it was paused.
-      log.warn({ state: words }, 'ending what is left of the guest before it is started');
+      log.warn({ state: description }, 'destroying a leftover instance of the guest before starting it');
       const answer = await guest.call(['destroy', guest.name], 30_000);
-      if (answer.kind === 'silent') return `the guest is ${words}; ${answer.words}`;
-      await guest.wait(LOOK_PAUSE_MS);
+      if (answer.kind === 'silent') return `the guest is ${description}; ${answer.words}`;
+      await guest.wait(POLL_MS);
     }
   }
 }
 
-function isRunning(sight: Sight): boolean {
-  return sight.kind === 'known' && kindOf(sight.domain) === 'running';
+function isRunning(observation: Sight): boolean {
+  return observation.kind === 'known' && kindOf(observation.domain) === 'running';
 }
 
-/** Boots the guest: true when begun. Memory that libvirt saved is thrown away: the disk may have changed elsewhere. */
+/** Boots the guest. Any managed save image is discarded, because the disk may have changed on another node. */
 async function boot(guest: Guest): Promise<true | string> {
   const fresh = guest.driver.forcesBoot ? ['--force-boot'] : [];
   if (fresh.length === 0) {
     const removed = await guest.call(['managedsave-remove', guest.name]);
-    if (removed.kind !== 'done') return `its saved memory may be older than its disk: ${removed.words}`;
+    if (removed.kind !== 'done')
+      return `cannot discard the saved memory, which may be older than the disk: ${removed.words}`;
   }
   for (let attempt = 1; ; attempt += 1) {
     const answer = await guest.call(['start', guest.name, ...fresh], guest.left());
     if (answer.kind === 'done') return true;
     if (answer.kind === 'silent') return answer.words;
     if (!isActive(answer) || attempt > 2) return answer.words;
-    // Somebody was quicker, or the copy of a migration is in the way: that would vanish, and the guest with it.
-    const sight = await cleared(guest, await guest.look());
-    if (typeof sight === 'string') return sight;
-    if (isRunning(sight)) return true;
+    // Either the guest was started concurrently, or a migration copy is in the way and could still disappear.
+    const observation = await clearObstacles(guest, await guest.look());
+    if (typeof observation === 'string') return observation;
+    if (isRunning(observation)) return true;
   }
 }
 
-/** virsh returns when QEMU's processors have been let go; but only what libvirt says afterwards counts. */
+/** virsh returns once the guest's CPUs are started, but only the state that libvirt then reports confirms it. */
 async function untilRunning(guest: Guest): Promise<OperationResult> {
   for (;;) {
-    const sight = await guest.look();
-    if (isRunning(sight)) return { ok: true };
-    const words = wordsOf(sight);
-    if (guest.left() <= 0) return outOfTime(words);
-    if (guest.cancelled()) return failed('cancelled');
-    const kind = sight.kind === 'known' ? kindOf(sight.domain) : undefined;
-    if (sight.kind === 'absent' || kind === 'off' || kind === 'halted') return failed(words);
-    await guest.wait(LOOK_PAUSE_MS);
+    const observation = await guest.look();
+    if (isRunning(observation)) return { ok: true };
+    const description = describeFailure(observation);
+    if (guest.left() <= 0) return outOfTime(description);
+    if (guest.cancelled()) return failed('canceled');
+    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
+    if (observation.kind === 'absent' || kind === 'off' || kind === 'halted') return failed(description);
+    await guest.wait(POLL_MS);
   }
 }
 
-function wordsOf(sight: Sight): string {
-  switch (sight.kind) {
+function describeFailure(observation: Sight): string {
+  switch (observation.kind) {
     case 'known':
-      return `the guest does not run after its start: ${stateText(sight.domain)}`;
+      return `the guest is not running after it was started: ${stateText(observation.domain)}`;
     case 'absent':
-      return 'the guest is gone after its start';
+      return 'the guest disappeared after it was started';
     case 'silent':
-      return `whether the guest runs can not be told: ${sight.words}`;
+      return `cannot determine whether the guest is running: ${observation.words}`;
   }
 }
 
-/** With `status_program`: waits until that succeeds. */
-async function untilContent(guest: Guest): Promise<OperationResult> {
+/** Waits until `status_program`, if configured, succeeds. */
+async function untilHealthy(guest: Guest): Promise<OperationResult> {
   const { statusProgram } = guestSettings(guest.operation.resource.attributes);
   if (statusProgram === undefined) return { ok: true };
   for (;;) {
     const why = await runStatusProgram(guest.operation, statusProgram, guest.left());
     if (why === undefined) return { ok: true };
-    if (guest.cancelled()) return failed('cancelled');
-    if (guest.left() <= PROGRAM_PAUSE_MS) return outOfTime(`the guest runs, but does not work: ${why}`);
+    if (guest.cancelled()) return failed('canceled');
+    if (guest.left() <= PROGRAM_PAUSE_MS) return outOfTime(`the guest is running but not healthy: ${why}`);
     await guest.wait(PROGRAM_PAUSE_MS);
-    const sight = await guest.look();
-    if (sight.kind === 'absent' || (sight.kind === 'known' && kindOf(sight.domain) !== 'running'))
-      return failed(wordsOf(sight));
+    const observation = await guest.look();
+    if (
+      observation.kind === 'absent' ||
+      (observation.kind === 'known' && kindOf(observation.domain) !== 'running')
+    )
+      return failed(describeFailure(observation));
   }
 }

@@ -1,11 +1,11 @@
-/** rgmanager's `status_program`: an administrator's own check of what runs inside a guest. */
+/** rgmanager's `status_program`: a custom health check for the workload inside a guest. */
 
 import { explainOutcome } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Operation } from '../agent.ts';
 import { agentEnvironment } from '../environment.ts';
 
-/** Undefined when the program succeeds, else why not. */
+/** Returns the reason for a failure, or undefined. */
 export async function runStatusProgram(
   operation: Operation,
   program: string,

@@ -1,4 +1,4 @@
-/** Stops a guest by its power button, or else destroys it. Only a guest that libvirt calls off has stopped. */
+/** Shuts a guest down with its power button, or else destroys it. Succeeds only once libvirt reports it as off. */
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { durationText } from '#src/agents/attributes.ts';
@@ -16,50 +16,50 @@ import { type GuestSettings, guestSettings } from './settings.ts';
 import { isLocalQemu, strayGuest } from './stray-guest.ts';
 import { endJob, PATIENCE_MS } from './stuck-job.ts';
 
-/** Time to destroy a guest: libvirt gives a QEMU that hangs 10 s and then kills it. */
+/** Time allowed for destroying a guest. libvirt waits 10 s for a hung QEMU and then kills it. */
 export const DESTROY_MS: Millis = 45_000;
-const LOOK_AGAIN_MS: Millis = 1_000;
-/** Longer than libvirt lets anything wait for its turn on a guest (30 s). */
-const TURN_MS: Millis = 35_000;
+const POLL_MS: Millis = 1_000;
+/** Longer than libvirt's 30 s timeout for acquiring a guest's job lock. */
+const JOB_LOCK_MS: Millis = 35_000;
 
 /** Guests miss the first press while they boot. */
 const PRESS_AGAIN_MS: Millis = 5_000;
-/** A press of the button takes QEMU no time, unless it hangs. */
+/** QEMU handles a button press immediately unless it is hung. */
 const PRESS_MS: Millis = 20_000;
-const FIRST_LOOK_MS: Millis = 50;
-const LONGEST_LOOK_MS: Millis = 1_000;
+const FIRST_POLL_MS: Millis = 50;
+const LONGEST_POLL_MS: Millis = 1_000;
 
 interface PowerButton {
   /**
-   * Presses the button when it is time to, and waits a moment; for a guest that libvirt has just called running or
-   * about to end. False when the guest has had its time, or its QEMU hangs. Time in which libvirt took no press does
-   * not count.
+   * Presses the button if a press is due, and waits briefly. Call this only for a guest that is running or shutting down.
+   * Returns false once the shutdown timeout has expired or QEMU is hung. The timeout excludes time in which libvirt
+   * accepted no press.
    */
   press(running: boolean): Promise<boolean>;
 }
 
-/** `resident`: the guest was seen running here, and Picket has not sent it away. */
+/** `resident` means that the guest was seen running here, and Picket has not migrated it. */
 export async function stopGuest(operation: Operation, resident = false): Promise<OperationResult> {
   const guest = await openGuest(operation);
   const settings = guestSettings(operation.resource.attributes);
-  const button = createPowerButton(guest, () => Math.min(settings.shutdownTimeout, beforeThePlug(guest)));
+  const button = createPowerButton(guest, () => Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)));
   const { clock } = operation.ports;
   const began = clock.now();
-  let sight = await guest.look();
+  let observation = await guest.look();
   let seen = false;
   let ready = false;
   let unanswered = 0;
-  // When the time is up, the last sight of the guest says more than another one.
-  for (; ; sight = guest.left() > 0 ? await guest.look() : sight) {
-    if (resident && isMovedExternally(sight))
+  // After the deadline, the last known state is more informative than another query.
+  for (; ; observation = guest.left() > 0 ? await guest.look() : observation) {
+    if (resident && isMovedExternally(observation))
       return { ok: false, reason: MOVED_EXTERNALLY, timedOut: false, movedAway: true };
-    const over = await conclude(guest, sight);
-    if (over?.ok === true && !seen && (await mayBegin(guest, sight))) {
+    const over = await conclude(guest, observation);
+    if (over?.ok === true && !seen && (await mayBegin(guest, observation))) {
       if (guest.left() > 0) continue;
-      return outOfTime('the guest is off, but libvirt does not tell whether a start of it still waits');
+      return outOfTime('the guest is off, but libvirt did not confirm that no start is pending');
     }
     if (over !== undefined) return over;
-    const kind = sight.kind === 'known' ? kindOf(sight.domain) : undefined;
+    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
     seen ||= kind !== undefined;
     if (kind === 'busy' && clock.now() - began >= PATIENCE_MS) {
       await endJob(guest);
@@ -67,76 +67,78 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     }
     if (kind === undefined || kind === 'source' || kind === 'busy') {
       unanswered = 0;
-      await guest.wait(LOOK_AGAIN_MS);
+      await guest.wait(POLL_MS);
       continue;
     }
     if (kind === 'running' && !ready) {
       const end = await endMigration(guest);
       ready = end === 'none';
       if (ready)
-        await saveGuest(guest, Math.max(beforeThePlug(guest) - settings.shutdownTimeout, guest.left() / 3));
+        await saveGuest(
+          guest,
+          Math.max(timeBeforeDestroy(guest) - settings.shutdownTimeout, guest.left() / 3),
+        );
       unanswered = typeof end === 'object' ? unanswered + 1 : 0;
-      // Unanswered twice, while libvirt itself answers: a request that QEMU has left open blocks this one.
+      // Two failures while libvirt itself responds mean that an unanswered QEMU request is blocking this one.
       if (unanswered < 2) continue;
     }
     const orderly = (kind === 'running' && ready) || kind === 'passing';
     if (orderly && (await button.press(kind === 'running'))) continue;
-    if (settings.noKill && kind !== 'copy') return failed(spared(sight, settings));
+    if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
     await guest.call(['destroy', guest.name], DESTROY_MS);
   }
 }
 
-/** Time for an orderly end. A short deadline of the administrator's leaves less for the destruction. */
-function beforeThePlug(guest: Guest): Millis {
+/** Time available for a clean shutdown. With a short configured timeout, less is reserved for the destroy. */
+function timeBeforeDestroy(guest: Guest): Millis {
   return Math.max(guest.left() - DESTROY_MS, guest.left() / 2);
 }
 
 /**
- * Whether a guest that is off may yet begin to run. libvirt itself keeps a start that was given up: behind another job
- * it waits for its turn without a trace, and so does a press of the power button. The second press finds nothing before
- * it.
+ * Whether a guest that is off may still start. libvirt keeps an abandoned start request queued invisibly behind other
+ * jobs. A power button press waits in the same queue, so nothing is left ahead of the second press.
  */
-async function mayBegin(guest: Guest, sight: Sight): Promise<boolean> {
-  if (sight.kind !== 'known') return false;
+async function mayBegin(guest: Guest, observation: Sight): Promise<boolean> {
+  if (observation.kind !== 'known') return false;
   for (const _press of [1, 2]) {
-    const answer = await guest.call(['shutdown', guest.name], TURN_MS);
+    const answer = await guest.call(['shutdown', guest.name], JOB_LOCK_MS);
     if (answer.kind !== 'refused') return true;
-    // Whatever waited before the press has been refused by now, too.
+    // Any request queued before the press has also timed out by now.
     if (isOutOfTurn(answer)) return false;
     if (!isOff(answer) && !isAbsent(answer)) return true;
   }
   return false;
 }
 
-async function conclude(guest: Guest, sight: Sight): Promise<OperationResult | undefined> {
-  switch (sight.kind) {
+async function conclude(guest: Guest, observation: Sight): Promise<OperationResult | undefined> {
+  switch (observation.kind) {
     case 'absent':
       return stopped(guest);
     case 'known': {
-      if (kindOf(sight.domain) === 'off') return stopped(guest);
-      const state = stateText(sight.domain);
-      const words =
-        kindOf(sight.domain) === 'source'
-          ? judgeState(sight.domain, guest.name).reason
+      if (kindOf(observation.domain) === 'off') return stopped(guest);
+      const state = stateText(observation.domain);
+      const description =
+        kindOf(observation.domain) === 'source'
+          ? judgeState(observation.domain, guest.name).reason
           : `the guest is still ${state}`;
-      if (guest.cancelled()) return failed(`cancelled; ${words}`);
-      return guest.left() <= 0 ? outOfTime(words) : undefined;
+      if (guest.cancelled()) return failed(`canceled; ${description}`);
+      return guest.left() <= 0 ? outOfTime(description) : undefined;
     }
     case 'silent': {
       if (isLocalQemu(guest.uri) && (await findQemu(guest.operation.ports.files, guest.name)).kind === 'gone')
         return { ok: true };
-      if (guest.cancelled()) return failed(`cancelled; ${sight.words}`);
-      if (sight.missing) return failed(sight.words);
+      if (guest.cancelled()) return failed(`canceled; ${observation.words}`);
+      if (observation.missing) return failed(observation.words);
       return guest.left() <= 0
-        ? outOfTime(`whether the guest has stopped can not be told: ${sight.words}`)
+        ? outOfTime(`cannot determine whether the guest has stopped: ${observation.words}`)
         : undefined;
     }
   }
 }
 
-function spared(sight: Sight, { shutdownTimeout }: GuestSettings): string {
-  const words = sight.kind === 'known' ? stateText(sight.domain) : '';
-  return `the guest is ${words} after ${durationText(shutdownTimeout)}, and no_kill forbids to destroy it`;
+function noKillMessage(observation: Sight, { shutdownTimeout }: GuestSettings): string {
+  const description = observation.kind === 'known' ? stateText(observation.domain) : '';
+  return `the guest is ${description} after ${durationText(shutdownTimeout)}, and no_kill prevents destroying it`;
 }
 
 async function stopped(guest: Guest): Promise<OperationResult> {
@@ -145,21 +147,21 @@ async function stopped(guest: Guest): Promise<OperationResult> {
 }
 
 /**
- * A guest's power button: pressed until the guest heeds it, for as long as the guest may take. `patience`: how long the
- * guest may take, asked at the first press.
+ * Presses the power button repeatedly until the guest shuts down or its time expires. The timeout callback is evaluated
+ * at the first press.
  */
-function createPowerButton(guest: Guest, patience: () => Millis): PowerButton {
+function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButton {
   const { clock } = guest.operation.ports;
   let end: Millis | undefined;
   let next = 0;
   let presses = 0;
-  let pause = FIRST_LOOK_MS;
+  let pause = FIRST_POLL_MS;
   let hangs = false;
 
   /**
-   * Presses the button once. From the third press on a guest agent is asked, too: libvirt waits up to a minute for its
-   * answer, so such a press can't tell a hang. While libvirt has a job in progress (a snapshot, a migration that it
-   * can't end) only QEMU itself takes the press.
+   * Presses the button once. From the third press on, the guest agent is used too. libvirt waits up to a minute for the
+   * agent, so those presses cannot detect a hang. During a libvirt job, such as a snapshot or a stuck migration, the press
+   * must be sent directly to QEMU.
    */
   async function pressNow(left: Millis): Promise<void> {
     const { asksInside } = guest.driver;
@@ -175,20 +177,19 @@ function createPowerButton(guest: Guest, patience: () => Millis): PowerButton {
     if (answer.kind !== 'silent' || guest.cancelled()) return;
     const answers = (await guest.look()).kind !== 'silent';
     hangs = plain && !busy && answer.late && answers;
-    if (hangs)
-      guest.operation.log.warn({}, 'QEMU does not even take the press of the power button: it hangs');
+    if (hangs) guest.operation.log.warn({}, 'QEMU is hung and did not accept the power button press');
     if (!answers && presses === 0) end = undefined;
   }
 
   return {
     async press(running) {
-      end ??= clock.now() + patience();
+      end ??= clock.now() + shutdownLimit();
       const left = end - clock.now();
       if (hangs || left <= 0) return false;
       if (running && clock.now() >= next) await pressNow(left);
       if (hangs) return false;
       await guest.wait(Math.min(pause, left));
-      pause = Math.min(2 * pause, LONGEST_LOOK_MS);
+      pause = Math.min(2 * pause, LONGEST_POLL_MS);
       return true;
     },
   };

@@ -1,6 +1,6 @@
 /**
- * Frees a guest of a job that libvirt will never end. Its driver for Xen keeps the half-built copy of a guest, and the job on it,
- * when the host that it came from dies: until libvirt is restarted, or knows the guest anew.
+ * Clears a stuck libvirt job. If the source of a migration dies, the Xen driver keeps the incomplete copy and its job
+ * until libvirt is restarted or the guest is redefined.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -8,32 +8,32 @@ import { runXl } from '#src/libvirt/xl.ts';
 import { kindOf } from './domain-state.ts';
 import type { Guest } from './guest.ts';
 
-/** How long libvirt may be at work on a guest that is to stop, or to start: a reboot takes seconds. */
+/** How long a start or stop waits for a libvirt job. A reboot takes only seconds. */
 export const PATIENCE_MS: Millis = 20_000;
-/** Time for libvirt to notice that its copy is gone, and to end a job that is no stuck one. */
+/** Time for libvirt to detect that the copy is gone, and to finish a job that is not stuck. */
 const NOTICE_MS: Millis = 5_000;
-const LOOK_PAUSE_MS: Millis = 500;
+const POLL_MS: Millis = 500;
 
-/** Ends whatever Xen has of the guest. Says nothing of the result: look at the guest. */
+/** Destroys the guest's Xen domain. The caller must query the guest for the result. */
 export async function endJob(guest: Guest): Promise<void> {
   const { log, ports } = guest.operation;
-  log.warn({}, 'libvirt does not come to an end with the guest: what there is of it is destroyed');
+  log.warn({}, 'the libvirt job on the guest is stuck; destroying the guest');
   await runXl(ports.commands, 'destroy', guest.name);
   const end = ports.clock.now() + NOTICE_MS;
   while (await isBusy(guest)) {
     if (guest.cancelled() || guest.left() <= 0) return;
-    if (ports.clock.now() >= end) return defineAnew(guest);
-    await guest.wait(LOOK_PAUSE_MS);
+    if (ports.clock.now() >= end) return redefine(guest);
+    await guest.wait(POLL_MS);
   }
 }
 
 async function isBusy(guest: Guest): Promise<boolean> {
-  const sight = await guest.look();
-  return sight.kind === 'known' && kindOf(sight.domain) === 'busy';
+  const observation = await guest.look();
+  return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
 }
 
-/** A copy that came to a host that had no definition can only be undefined once it is defined. */
-async function defineAnew(guest: Guest): Promise<void> {
+/** A transient copy must be defined before it can be undefined. */
+async function redefine(guest: Guest): Promise<void> {
   const dumped = await guest.call(['dumpxml', '--inactive', '--security-info', guest.name]);
   if (dumped.kind !== 'done') return;
   const define = () => guest.call(['define', '/dev/stdin'], QUERY_MS, dumped.stdout);

@@ -1,4 +1,4 @@
-/** The `vm` type: a guest under libvirt, driven with virsh. */
+/** The `vm` type: a libvirt guest, controlled with virsh. */
 
 import type { Agent, AgentTiming, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
 import { durationOf } from '#src/agents/attributes.ts';
@@ -18,7 +18,7 @@ import { SHUTDOWN_TIMEOUT_MS } from './settings.ts';
 import { startGuest } from './start.ts';
 import { DESTROY_MS, stopGuest } from './stop.ts';
 
-/** Additional time of a stop that saves the guest's memory to a disk. */
+/** Additional time for a stop that saves the guest's memory to disk. */
 const SAVE_MS = 600_000;
 
 const TIMING: AgentTiming = {
@@ -32,13 +32,13 @@ const TIMING: AgentTiming = {
 
 type WatchGuest = (operation: Operation, changed: Listener) => Cancel;
 
-/** An agent remembers who listens to which libvirt, and which guests run here; otherwise it has no state. */
+/** The agent's only state is its libvirt event listeners and the set of guests that run on this host. */
 export function createVmAgent(): Agent {
   const residents = createResidents();
   return {
     type: 'vm',
     aliases: [],
-    summary: 'A guest under libvirt (QEMU/KVM or Xen), which can migrate live.',
+    summary: 'A libvirt guest (QEMU/KVM or Xen), with support for live migration.',
     attributes: VM_ATTRIBUTES,
     openAttributes: false,
     review: reviewGuest,
@@ -88,15 +88,12 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
 }
 
 /** libvirt ends the other kinds of pause automatically. */
-function isPaused(sight: Sight): boolean {
-  if (sight.kind !== 'known' || sight.domain.state !== 'paused') return false;
-  return ['suspended', 'held'].includes(kindOf(sight.domain));
+function isPaused(observation: Sight): boolean {
+  if (observation.kind !== 'known' || observation.domain.state !== 'paused') return false;
+  return ['suspended', 'held'].includes(kindOf(observation.domain));
 }
 
-/**
- * Watches the guests of one agent, with one event listener for each libvirt. Remembers the event listeners by
- * connection.
- */
+/** Watches guests with one shared event listener per libvirt connection. */
 function createGuestWatch(): WatchGuest {
   const listeners = new Map<string, EventListener>();
   return (operation, changed) => {

@@ -1,24 +1,24 @@
-/** Settings of DRBD that let data go apart, throw it away, or let somebody else than Picket choose the Primary. Pure. */
+/** Finds DRBD settings that let data diverge, discard data, or promote a node without Picket. */
 import { type Complaint, error, warning } from '../wanted.ts';
 import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 
 type Option = `${string}/${string}`;
 
-/** What DRBD does by itself after both copies were written, or when roles and data contradict each other. */
+/** The data that each automatic recovery policy may discard after a split brain or a role conflict. */
 const LOSES: Readonly<Record<string, string>> = {
-  'discard-younger-primary': 'what was written on the node that became Primary last',
-  'discard-older-primary': 'what was written on the node that became Primary first',
-  'discard-least-changes': 'what was written on the node with fewer changes',
-  'discard-local': 'what was written on this node',
-  'discard-remote': 'what was written on the other node',
-  'discard-secondary': 'what the present Secondary has written, however much that is',
-  consensus: 'what the present Secondary has written, where after-sb-0pri says so, too',
-  'violently-as0p': 'what one node has written, beneath a running guest',
-  'call-pri-lost-after-sb': 'what one node has written, after a reboot',
-  'call-pri-lost': 'what one node has written, after a reboot',
-  violently: 'what one node has written, beneath a running guest',
-  'auto-discard': 'the last writes of a Primary that has crashed',
+  'discard-younger-primary': 'the writes of the node that became Primary last',
+  'discard-older-primary': 'the writes of the node that became Primary first',
+  'discard-least-changes': 'the writes of the node with fewer changes',
+  'discard-local': 'the writes of this node',
+  'discard-remote': 'the writes of the peer',
+  'discard-secondary': 'any amount of data written by the current Secondary',
+  consensus: 'the writes of the current Secondary if after-sb-0pri agrees',
+  'violently-as0p': 'the writes of one node while a guest is running on it',
+  'call-pri-lost-after-sb': 'the writes of one node after rebooting it',
+  'call-pri-lost': 'the writes of one node after rebooting it',
+  violently: 'the writes of one node while a guest is running on it',
+  'auto-discard': 'the last writes of a crashed Primary',
 };
 
 export function dataComplaints(definition: DrbdDefinition, use: DrbdUse): readonly Complaint[] {
@@ -34,8 +34,8 @@ function protocolComplaints(definition: DrbdDefinition): readonly Complaint[] {
   if (other === undefined) return [];
   return [
     error(
-      `DRBD replicates by protocol ${other}: the last writes are lost with their node, and no guest can migrate`,
-      'write protocol C; where it says otherwise, then drbdadm adjust all',
+      `DRBD uses protocol ${other}, so the latest writes are lost if a node fails, and guests cannot migrate`,
+      'change the protocol to C, then run drbdadm adjust all',
     ),
   ];
 }
@@ -47,7 +47,7 @@ function primaryComplaints(definition: DrbdDefinition, { shared }: DrbdUse): rea
   if (definition.version === 9 && isSet('options/auto-promote', 'yes'))
     found.push(
       error(
-        'DRBD makes a node Primary as soon as anything there opens the device for writing (auto-promote)',
+        'auto-promote is enabled, so DRBD promotes any node on which the device is opened for writing',
         setOption(definition, 'options/auto-promote', 'options { auto-promote no; }'),
       ),
     );
@@ -55,28 +55,28 @@ function primaryComplaints(definition: DrbdDefinition, { shared }: DrbdUse): rea
   if (both && !shared)
     found.push(
       warning(
-        'DRBD allows two Primaries all the time (allow-two-primaries): nothing keeps a second guest off the disk',
-        'take the line out, then drbdadm adjust all: Picket allows it while a guest migrates',
+        'allow-two-primaries is permanently enabled, so DRBD cannot keep a second guest from writing to the disk',
+        'remove the option, then run drbdadm adjust all. Picket enables it during migrations',
       ),
     );
   if (!both && shared)
     found.push(
       error(
-        'shared="yes", but DRBD allows one Primary only',
-        'write net { allow-two-primaries yes; } into the resource, then drbdadm adjust all',
+        'shared="yes" is set, but DRBD allows only one Primary',
+        'add net { allow-two-primaries yes; } to the resource, then run drbdadm adjust all',
       ),
     );
   if (!shared && isSet('startup/become-primary-on'))
     found.push(
       error(
-        'drbd.service makes a node Primary at its boot (become-primary-on), wherever the service runs',
-        'take become-primary-on out of the section startup',
+        'become-primary-on is set, so drbd.service promotes a node at boot, regardless of where the service runs',
+        'remove become-primary-on from the startup section',
       ),
     );
   return found;
 }
 
-/** Only warnings: they act after both copies have been written, which fencing prevents. */
+/** These are only warnings, because the policies apply after a split brain, which fencing prevents. */
 function discardComplaints(definition: DrbdDefinition): readonly Complaint[] {
   const policies = ['after-sb-0pri', 'after-sb-1pri', 'after-sb-2pri', 'rr-conflict'].flatMap((name) =>
     valuesOf(definition, `net/${name}`, 'disconnect').flatMap((value) => {
@@ -84,14 +84,14 @@ function discardComplaints(definition: DrbdDefinition): readonly Complaint[] {
       return lost === undefined ? [] : [{ name, value, lost }];
     }),
   );
-  // A consensus needs a policy for two Secondaries that would discard something.
+  // `consensus` discards data only if after-sb-0pri would.
   const isIdle = policies.every(({ name }) => name !== 'after-sb-0pri');
   const found = policies
     .filter(({ value }) => value !== 'consensus' || !isIdle)
     .map(({ name, value, lost }) =>
       warning(
-        `${name} ${value} in DRBD: it may throw away ${lost}, and asks nobody`,
-        `write ${name} disconnect; in the section net, then drbdadm adjust all`,
+        `with ${name} ${value}, DRBD may automatically discard ${lost}`,
+        `set ${name} disconnect; in the net section, then run drbdadm adjust all`,
       ),
     );
   const always = valuesOf(definition, 'net/always-asbp', 'no').some((value) => value !== 'no');
@@ -99,13 +99,13 @@ function discardComplaints(definition: DrbdDefinition): readonly Complaint[] {
   return [
     ...found,
     warning(
-      'always-asbp: DRBD does so also with copies that have gone apart long ago, and all since is lost',
-      'take always-asbp out of the section net, then drbdadm adjust all',
+      'with always-asbp, DRBD also applies these policies to copies that diverged long ago, and all writes since then are lost',
+      'remove always-asbp from the net section, then run drbdadm adjust all',
     ),
   ];
 }
 
 function lostBy(value: string): string | undefined {
-  if (value.startsWith('discard-node-')) return `what ${value.slice('discard-node-'.length)} has written`;
+  if (value.startsWith('discard-node-')) return `the writes of ${value.slice('discard-node-'.length)}`;
   return Object.hasOwn(LOSES, value) ? LOSES[value] : undefined;
 }

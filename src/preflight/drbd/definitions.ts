@@ -1,25 +1,25 @@
 /**
- * Reads `drbdadm dump-xml`: DRBD's configuration of a host as drbdadm understands it. Options of `common` are told apart
- * from those of the resources, and with DRBD 9 each connection may have its own. Pure.
+ * Parses a host's DRBD configuration from `drbdadm dump-xml`. Options from `common` are distinguished from those of a
+ * resource. With DRBD 9, each connection may also have its own.
  */
 import { SaxesParser } from 'saxes';
 import { canonicalIp } from '#src/config/address.ts';
 
 export interface DrbdDefinition {
   readonly name: string;
-  /** Path of the file that defines it; the usual one when drbdadm does not tell. */
+  /** The file that defines the resource, or the conventional path if drbdadm does not report it. */
   readonly file: string;
-  /** 8 stands for 8.4. A module of that version has the tools speak its own form. */
+  /** 8 means 8.4. With that kernel module, the tools use the 8.4 output format. */
   readonly version: 8 | 9;
   readonly hosts: readonly DrbdHost[];
-  /** Options in force by `section/name`, one map for each connection. */
+  /** Effective options by `section/name`, one map per connection. */
   readonly connections: readonly DrbdOptions[];
-  /** Those of them that the resource or a connection sets itself: `common` does not change them. */
+  /** Options set by the resource or a connection, which override `common`. */
   readonly own: ReadonlySet<string>;
 }
 
 export interface DrbdHost {
-  /** Names as `uname -n` prints them: none where only the address counts, several for a stacked resource. */
+  /** Host names as printed by `uname -n`. Empty for a floating peer, and several for a stacked resource. */
   readonly names: readonly string[];
   readonly ips: readonly string[];
   readonly volumes: readonly DrbdVolume[];
@@ -28,7 +28,7 @@ export interface DrbdHost {
 export interface DrbdVolume {
   /** 0 for /dev/drbd0. */
   readonly minor: number;
-  /** Path of the disk beneath; `none` for a node without one. */
+  /** Path of the backing disk; `none` for a diskless node. */
   readonly disk: string;
 }
 
@@ -48,7 +48,7 @@ interface Draft {
   readonly connections: Map<string, string>[];
 }
 
-/** All resources, also those that this host has no part in; undefined for text of another form. Never throws. */
+/** Returns all resources, including those of other hosts, or undefined for an unknown format. Never throws. */
 export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undefined {
   const common = new Map<string, string>();
   const found: Draft[] = [];
@@ -106,7 +106,7 @@ export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undef
   return found.map((draft) => definitionOf(draft, common));
 }
 
-/** The host that the element means: a connection names hosts again, as each may have an address for it alone. */
+/** Returns the host for an element. A connection lists its hosts again, because it may use its own addresses. */
 function hostOf(resource: Draft | undefined, name: string, isAgain: boolean): HostDraft | undefined {
   const names = name.split(' ').filter((one) => one !== '');
   if (isAgain) return resource?.hosts.find((one) => names.length > 0 && one.names.join(' ') === name);
@@ -129,7 +129,7 @@ function definitionOf({ connections, options, ...draft }: Draft, common: DrbdOpt
   };
 }
 
-/** The value that an option has on all connections, or its values; `fallback` is DRBD's own default. */
+/** Returns the distinct values of an option across all connections. `fallback` is DRBD's default. */
 export function valuesOf(
   { connections }: DrbdDefinition,
   option: `${string}/${string}`,
@@ -145,7 +145,7 @@ export function setOption(
   line: string,
 ): string {
   const place = own.has(option)
-    ? `change it in ${file}`
-    : 'put into "common" of /etc/drbd.d/global_common.conf';
-  return `${place}: ${line} and run drbdadm adjust all`;
+    ? `in ${file}, set`
+    : 'in the "common" section of /etc/drbd.d/global_common.conf, set';
+  return `${place} ${line} and run drbdadm adjust all`;
 }

@@ -1,6 +1,6 @@
 /**
- * Looks how this host's DRBD is configured for what cluster.xml wants of it, and what on the host gets in its way. A few
- * programs in all, however many resources there are.
+ * Checks this host's DRBD configuration against cluster.xml, and finds other software that interferes with DRBD. The
+ * number of programs run does not depend on the number of resources.
  */
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askAsRoot, tellAsRoot } from '#src/preflight/ask-host.ts';
@@ -18,7 +18,7 @@ import { MULTIPATH, unitComplaints, unitsBeside } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
 type DrbdWanted = Extract<Wanted, { kind: 'drbd' }>;
-/** A resource that Picket makes Primary. */
+/** A resource that Picket promotes. */
 type Kept = DrbdWanted & { readonly use: DrbdUse };
 
 interface UsedDefinition {
@@ -27,12 +27,12 @@ interface UsedDefinition {
 }
 
 interface ResourceComplaint {
-  /** The first resource that it is about. */
+  /** The first affected resource. */
   readonly resource: string;
   readonly complaint: Complaint;
 }
 
-/** Findings about the wanted resources of DRBD. Never rejects. */
+/** Checks the required DRBD resources. Never rejects. */
 export async function drbdFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
   const wanted = all.filter((one): one is DrbdWanted => one.kind === 'drbd');
   if (wanted.length === 0) return [];
@@ -46,12 +46,12 @@ export async function drbdFindings(ports: AskPorts, all: readonly Wanted[]): Pro
     .map((one) => ({
       wanted: one,
       message: unknown(one.name),
-      hint: suggestion(one.name, here ?? []) ?? 'drbdadm does not show it',
+      hint: suggestion(one.name, here ?? []) ?? 'drbdadm does not list it',
     }));
   return read === undefined ? missing : [...missing, ...(await keptFindings(ports, kept, here, read))];
 }
 
-/** `here`: see listResources. */
+/** `here` is the result of listResources. */
 async function keptFindings(
   ports: AskPorts,
   kept: readonly Kept[],
@@ -67,7 +67,7 @@ async function keptFindings(
   const ofHost = await Promise.all([
     handlerComplaints(ports, used),
     lvmHere(ports, used, isAlone),
-    besideComplaints(ports, names, isAlone),
+    interferenceComplaints(ports, names, isAlone),
   ]);
   const ofResources = [
     ...(definitions === undefined ? [] : undefinedResources(names, definitions)),
@@ -81,13 +81,13 @@ async function keptFindings(
   );
 }
 
-/** Resources of cluster.xml that no file of DRBD defines. */
+/** Reports resources in cluster.xml that are missing from the DRBD configuration. */
 function undefinedResources(
   names: readonly string[],
   definitions: readonly DrbdDefinition[],
 ): readonly ResourceComplaint[] {
   const defined = definitions.map(({ name }) => name);
-  // Guests are often numbered: a resource that another one uses is not meant.
+  // Guest names are often numbered, so a resource that is already in use is not a useful suggestion.
   const free = defined.filter((name) => !names.includes(name));
   return names
     .filter((name) => !defined.includes(name))
@@ -98,14 +98,14 @@ function undefinedResources(
 }
 
 function unknown(name: string): string {
-  return `this host sees no DRBD resource "${name}"`;
+  return `DRBD resource "${name}" is not defined on this host`;
 }
 
 /**
- * Looks for units on this host that would use DRBD's devices, or start what stands on them, beside Picket. `isAlone`:
- * whether the host has no other DRBD resources than those. Never rejects.
+ * Finds units that would use DRBD devices, or start what depends on them, without Picket. `isAlone` means that the
+ * host has no other DRBD resources. Never rejects.
  */
-async function besideComplaints(
+async function interferenceComplaints(
   ports: AskPorts,
   resources: readonly string[],
   isAlone: boolean,
@@ -116,7 +116,7 @@ async function besideComplaints(
   return [...unitComplaints(resources, states, isAlone), ...multipathComplaints(settings ?? '')];
 }
 
-/** Whether multipathd leaves DRBD's devices alone, by what `multipath -t` says of its settings. Pure. */
+/** Checks in the output of `multipath -t` that multipathd ignores DRBD devices. */
 function multipathComplaints(settings: string): readonly Complaint[] {
   const patterns: Record<string, string[]> = { blacklist: [], blacklist_exceptions: [] };
   let section = '';
@@ -126,7 +126,7 @@ function multipathComplaints(settings: string): readonly Complaint[] {
     if (pattern !== undefined && Object.hasOwn(patterns, section)) patterns[section]?.push(pattern);
   }
   const { blacklist = [], blacklist_exceptions: exceptions = [] } = patterns;
-  // No version is without a blacklist of its own: this is something else.
+  // Every version has a built-in blacklist, so output without one is in an unknown format.
   if (blacklist.length === 0) return [];
   const isMeant = (pattern: string): boolean | undefined => {
     const isNegated = pattern.startsWith('!');
@@ -138,17 +138,15 @@ function multipathComplaints(settings: string): readonly Complaint[] {
   if (!isBackIn && (isOut.includes(true) || isOut.includes(undefined))) return [];
   return [
     warning(
-      "multipathd opens DRBD devices on this host: then DRBD can't become Secondary",
+      'multipathd opens DRBD devices on this host, which prevents DRBD from becoming Secondary',
       isBackIn
-        ? 'take them out of blacklist_exceptions in /etc/multipath.conf, then multipathd reconfigure'
-        : 'write blacklist { devnode "^drbd" } into /etc/multipath.conf, then multipathd reconfigure',
+        ? 'remove them from blacklist_exceptions in /etc/multipath.conf, then run multipathd reconfigure'
+        : 'add blacklist { devnode "^drbd" } to /etc/multipath.conf, then run multipathd reconfigure',
     ),
   ];
 }
 
-/**
- * Looks whether Picket's programs are there that DRBD calls on this host. Never rejects.
- */
+/** Checks that the Picket handlers named in the DRBD configuration are installed. Never rejects. */
 async function handlerComplaints(
   ports: AskPorts,
   used: readonly UsedDefinition[],
@@ -164,19 +162,19 @@ async function handlerComplaints(
     if (is === 'missing')
       return [
         warning(
-          `this host has no ${program}, which DRBD calls`,
-          elsewhere === undefined ? link : `it is ${elsewhere}`,
+          `the DRBD handler ${program} does not exist on this host`,
+          elsewhere === undefined ? link : `it is installed as ${elsewhere}`,
         ),
       ];
     return is === 'file'
-      ? [warning(`${program}, which DRBD calls, may not be executed`, `chmod +x ${program}`)]
+      ? [warning(`the DRBD handler ${program} is not executable`, `chmod +x ${program}`)]
       : [];
   });
 }
 
 /**
- * Asks LVM of this host for its settings, and where the disks beneath DRBD are. Looks at no disk. `isAlone`: whether the
- * host has no other DRBD resources than those. Never rejects.
+ * Checks the LVM settings against the DRBD devices and their backing disks, without reading any disk. `isAlone` means
+ * that the host has no other DRBD resources. Never rejects.
  */
 async function lvmHere(
   ports: AskPorts,
@@ -190,14 +188,14 @@ async function lvmHere(
   });
   if (volumes.length === 0) return [];
   const paths = volumes.map(({ disk }) => (disk.startsWith('/') ? disk : '/'));
-  const [told = '', linked = ''] = await Promise.all([
+  const [output = '', linked = ''] = await Promise.all([
     askAsRoot(ports, 'lvmconfig', ['--type', 'full', ...LVM_SETTINGS]),
     ask(ports, 'readlink', ['-m', '--', ...paths]),
   ]);
-  const settings = parseLvmSettings(told);
+  const settings = parseLvmSettings(output);
   if (settings === undefined) return [];
   const { devicesFile } = settings;
-  // Without its file LVM goes by the filters, whatever the settings say.
+  // If the devices file is missing, LVM uses the filters regardless of the settings.
   const listed =
     devicesFile === undefined
       ? undefined
@@ -213,26 +211,23 @@ async function lvmHere(
   return lvmComplaints(disks, settings, { listed, all: isAlone && ofGuests.length === used.length });
 }
 
-/**
- * Reads DRBD's configuration of this host through drbdadm, which needs no kernel module for that. Names of the resources
- * that drbdadm takes for this host's; undefined without an answer.
- */
+/** Lists this host's resources, or returns undefined if drbdadm fails. This does not require the kernel module. */
 async function listResources(ports: AskPorts): Promise<readonly string[] | undefined> {
-  const told = await askAsRoot(ports, 'drbdadm', ['sh-resources']);
-  return told?.split(/\s+/).filter((name) => name !== '');
+  const output = await askAsRoot(ports, 'drbdadm', ['sh-resources']);
+  return output?.split(/\s+/).filter((name) => name !== '');
 }
 
 export interface ReadDefinitions {
-  /** All that the files define, also for other hosts; undefined where drbdadm does not tell. */
+  /** All defined resources, including those of other hosts; undefined if drbdadm failed. */
   readonly definitions: readonly DrbdDefinition[] | undefined;
-  /** Why it does not; empty where it gave no answer at all. */
+  /** Why drbdadm failed; empty if it did not respond at all. */
   readonly complaints: readonly Complaint[];
 }
 
 async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
-  const told = await tellAsRoot(ports, 'drbdadm', ['dump-xml']);
-  if (told === undefined) return { definitions: undefined, complaints: [] };
-  const { code, stdout, stderr } = told;
+  const output = await tellAsRoot(ports, 'drbdadm', ['dump-xml']);
+  if (output === undefined) return { definitions: undefined, complaints: [] };
+  const { code, stdout, stderr } = output;
   const definitions = code === 0 ? parseDefinitions(stdout) : undefined;
   return { definitions, complaints: definitions === undefined ? [whyUnread(code, stderr)] : [] };
 }
@@ -240,21 +235,21 @@ async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
 function whyUnread(code: number, stderr: string): Complaint {
   if (code === 0)
     return error(
-      'what drbdadm dump-xml prints on this host is not understood: DRBD is not checked',
+      'DRBD was not checked because the output of drbdadm dump-xml on this host cannot be parsed',
       'see drbdadm dump',
     );
-  if (code === 127) return error('this host has no drbdadm', 'apt-get install drbd-utils');
-  // The words beside the place may quote a secret.
+  if (code === 127) return error('drbdadm is not installed on this host', 'apt-get install drbd-utils');
+  // Only the position is reported, because the rest of the message may quote a secret.
   const place = /^(\S+:\d+): /m.exec(stderr)?.[1];
   return error(
-    `drbdadm refuses the configuration of this host${place === undefined ? '' : ` at ${place}`}, and brings no resource up`,
-    'drbdadm dump tells why',
+    `drbdadm rejects the configuration on this host${place === undefined ? '' : ` at ${place}`}, so no resource can be brought up`,
+    'run drbdadm dump for details',
   );
 }
 
 /**
- * Compares all definitions of DRBD resources with what cluster.xml wants of them. `here`: resources that drbdadm takes
- * for this host's; undefined where it did not say.
+ * Checks the DRBD resource definitions against cluster.xml. `here` lists the resources that drbdadm assigns to this
+ * host, if known.
  */
 export function resourceComplaints(
   used: readonly UsedDefinition[],
@@ -267,16 +262,16 @@ export function resourceComplaints(
       ...dataComplaints(definition, use),
     ].map((complaint) => ({ resource: definition.name, complaint })),
   );
-  return together(found);
+  return mergeDuplicates(found);
 }
 
-/** Most settings are common to all resources: each is told once, at the first. */
-function together(all: readonly ResourceComplaint[]): readonly ResourceComplaint[] {
+/** Most settings apply to all resources, so identical problems are reported once, at the first resource. */
+function mergeDuplicates(all: readonly ResourceComplaint[]): readonly ResourceComplaint[] {
   const alike = Map.groupBy(all, ({ complaint }) => JSON.stringify(complaint));
   return [...alike.values()].flatMap(([first, ...rest]) => {
     if (first === undefined || rest.length === 0) return first ?? [];
     const which = rest.length <= 3 ? rest.map(({ resource }) => resource).join(', ') : `${rest.length} more`;
-    const message = `${first.complaint.message}; the same for ${which}`;
+    const message = `${first.complaint.message}; this also applies to ${which}`;
     return [{ ...first, complaint: { ...first.complaint, message } }];
   });
 }

@@ -1,4 +1,4 @@
-/** Whether DRBD asks Picket before it goes on without its peer, as docs/drbd.md has it. Pure. */
+/** Checks that DRBD consults Picket before it continues without its peer, as described in docs/drbd.md. */
 
 import { formatDuration } from '#src/config/duration.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
@@ -16,9 +16,9 @@ const FENCE_PEER = 'handlers/fence-peer';
 const AFTER_RESYNC = ['handlers/unfence-peer', 'handlers/after-resync-target'] as const;
 /** Options whose values are Picket's programs. */
 export const HANDLERS = [FENCE_PEER, ...AFTER_RESYNC] as const;
-/** The handler's own patience where no `--timeout` is given. */
-const PATIENCE: Millis = 60_000;
-/** What a fence may take: fence agents give a power switch so long by default. */
+/** The handler's timeout if no `--timeout` is given. */
+const DEFAULT_TIMEOUT: Millis = 60_000;
+/** The expected duration of a fence, which is the default power timeout of fence agents. */
 const FENCE_TIME: Millis = 20_000;
 
 export function fencingComplaints(definition: DrbdDefinition, use: DrbdUse): readonly Complaint[] {
@@ -37,15 +37,15 @@ function policyComplaints(definition: DrbdDefinition, { shared }: DrbdUse): read
   if (shared)
     return [
       error(
-        `fencing is ${other} in DRBD: when the link fails, both nodes go on, and their data goes apart`,
+        `DRBD fencing is ${other}, so both nodes keep writing if the link fails, and their data diverges`,
         hint,
       ),
     ];
   const risk =
     other === 'resource-only'
-      ? 'a node without its peer goes on writing before that is off'
-      : 'nobody asks whether a missing peer is off, and the service does not start without it';
-  return [warning(`fencing is ${other} in DRBD: ${risk}`, hint)];
+      ? 'a disconnected node keeps writing before its peer is confirmed off'
+      : 'DRBD never verifies that a missing peer is off, and the service cannot start without the peer';
+  return [warning(`DRBD fencing is ${other}, so ${risk}`, hint)];
 }
 
 function handlerComplaints(
@@ -64,39 +64,39 @@ function handlerComplaints(
     const what = command === '' ? 'DRBD has no fence-peer handler' : `DRBD's fence-peer handler is ${other}`;
     return [
       warning(
-        `${what}: Picket can't tell it that a dead peer is off, so its I/O stays frozen`,
-        line(PATIENCE),
+        `${what}, so Picket cannot notify DRBD that a dead peer is off, and I/O stays suspended`,
+        line(DEFAULT_TIMEOUT),
       ),
     ];
   }
   const seconds = /\s--timeout[ =](\d{1,4})(?:\s|$)/.exec(command)?.[1];
-  const patience = seconds === undefined ? PATIENCE : Number(seconds) * 1_000;
+  const handlerTimeout = seconds === undefined ? DEFAULT_TIMEOUT : Number(seconds) * 1_000;
   const least = peerGrace(deadtime) + FENCE_TIME;
-  if (patience < least)
+  if (handlerTimeout < least)
     return [
       warning(
-        `DRBD's fence-peer handler gives up after ${formatDuration(patience)}, but with this deadtime a peer may be fenced only after ${formatDuration(least)}`,
-        line(Math.max(least, PATIENCE)),
+        `DRBD's fence-peer handler times out after ${formatDuration(handlerTimeout)}, but with this deadtime, fencing a peer may take ${formatDuration(least)}`,
+        line(Math.max(least, DEFAULT_TIMEOUT)),
       ),
     ];
-  if (patience >= startTimeout)
+  if (handlerTimeout >= startTimeout)
     return [
       warning(
-        `DRBD's fence-peer handler may take ${formatDuration(patience)}, but a start only ${formatDuration(startTimeout)}: it fails while DRBD still asks`,
-        `<action name="start" timeout="${patience / 1_000 + 30}"/> inside the resource, or a shorter --timeout`,
+        `DRBD's fence-peer handler may take ${formatDuration(handlerTimeout)}, but a start times out after ${formatDuration(startTimeout)}, while DRBD is still waiting`,
+        `add <action name="start" timeout="${handlerTimeout / 1_000 + 30}"/> to the resource, or use a shorter --timeout`,
       ),
     ];
   return [];
 }
 
 function resyncComplaints(definition: DrbdDefinition): readonly Complaint[] {
-  const isTold = AFTER_RESYNC.some((name) =>
+  const isConfigured = AFTER_RESYNC.some((name) =>
     valuesOf(definition, name, '').some((one) => one.includes(UNFENCE)),
   );
-  if (isTold) return [];
+  if (isConfigured) return [];
   return [
     warning(
-      'DRBD does not tell Picket when a resync is over (event drbd.synced)',
+      'DRBD does not notify Picket when a resync finishes (event drbd.synced)',
       setOption(definition, AFTER_RESYNC[0], `handlers { unfence-peer "/usr/bin/${UNFENCE} unfence-peer"; }`),
     ),
   ];

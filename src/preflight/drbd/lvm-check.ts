@@ -1,22 +1,22 @@
-/** Whether LVM of this host looks into the disks of guests, whose volume groups it would then activate. Pure. */
+/** Checks whether the host's LVM scans guest disks, in which case it would activate their volume groups. */
 import { firstOf } from '#src/conditions/words.ts';
 import { type Complaint, warning } from '../wanted.ts';
 import { devicesIn, isScanned, type LvmSettings } from './lvm-settings.ts';
 
 export interface GuestDisk {
   readonly minor: number;
-  /** The resource, which names the device beneath /dev/drbd/by-res. */
+  /** The resource name, as used in /dev/drbd/by-res. */
   readonly resource: string;
-  /** Names of the disk beneath, with what links lead to; the last one is the kernel's. */
+  /** The path of the backing disk and its symlink target. The last entry is the kernel's name. */
   readonly beneath: readonly string[];
 }
 
-/** Most devices that a message names. */
-const MOST = 3;
+/** Maximum number of devices listed in a message. */
+const MAX_LISTED = 3;
 
 /**
- * `listed`: text of the devices file; undefined where LVM goes by its filters. `all`: whether every DRBD device of the
- * host is a guest's disk.
+ * `listed` is the content of the devices file, or undefined if LVM uses its filters. `all` means that every DRBD device
+ * on the host is a guest disk.
  */
 export function lvmComplaints(
   disks: readonly GuestDisk[],
@@ -24,23 +24,23 @@ export function lvmComplaints(
   { listed, all }: { readonly listed: string | undefined; readonly all: boolean },
 ): readonly Complaint[] {
   const own = disks.map(({ minor, resource }) => [`/dev/drbd${minor}`, `/dev/drbd/by-res/${resource}`]);
-  const beneath = disks.map((disk) => disk.beneath).filter((names) => isDisk(names, settings));
-  const risk = "it may activate a volume group of a guest, and then DRBD can't become Secondary";
+  const backing = disks.map((disk) => disk.beneath).filter((names) => isDisk(names, settings));
+  const risk = "LVM may activate a guest's volume group, which prevents DRBD from becoming Secondary";
   if (listed !== undefined) {
     const known = devicesIn(listed);
-    const seen = [...own, ...beneath].flatMap((names) => names.find((name) => known.includes(name)) ?? []);
+    const seen = [...own, ...backing].flatMap((names) => names.find((name) => known.includes(name)) ?? []);
     if (seen.length === 0) return [];
     return [
       warning(
-        `LVM of this host uses ${firstOf(seen, MOST)}, where guests have their data: ${risk}`,
-        `lvmdevices --deldev ${seen[0]}, and so for each`,
+        `LVM on this host uses ${firstOf(seen, MAX_LISTED)}, where guest data is stored. ${risk}`,
+        `run lvmdevices --deldev ${seen[0]}, and repeat for each device`,
       ),
     ];
   }
   const scanned = (groups: readonly (readonly string[])[]): readonly string[] =>
     groups.filter((names) => isScanned(names, settings) === true).map((names) => names.at(0) ?? '');
   const devices = scanned(own);
-  const lower = scanned(beneath);
+  const lower = scanned(backing);
   if (devices.length + lower.length === 0) return [];
   const numbers = devices.map((name) => name.slice('/dev/drbd'.length));
   const patterns = [
@@ -50,13 +50,13 @@ export function lvmComplaints(
   ];
   return [
     warning(
-      `LVM of this host looks into ${firstOf([...devices, ...lower], MOST)}, where guests have their data: ${risk}`,
-      `in the section devices of /etc/lvm/lvm.conf: global_filter = [ ${patterns.map((one) => `"${one}"`).join(', ')} ]`,
+      `LVM on this host scans ${firstOf([...devices, ...lower], MAX_LISTED)}, where guest data is stored. ${risk}`,
+      `in the devices section of /etc/lvm/lvm.conf, set global_filter = [ ${patterns.map((one) => `"${one}"`).join(', ')} ]`,
     ),
   ];
 }
 
-/** Whether LVM may find anything there: it passes over logical volumes unless told otherwise. */
+/** Whether LVM would scan this kind of device. It skips logical volumes by default. */
 function isDisk(names: readonly string[], { scansVolumes }: LvmSettings): boolean {
   const kernel = names.at(-1) ?? '';
   return /^\/dev\/[^/]+$/.test(kernel) && (scansVolumes || !kernel.startsWith('/dev/dm-'));

@@ -1,16 +1,16 @@
-/** Which devices LVM looks at, by the settings that are in force. Pure. */
+/** Determines which devices LVM scans with its active settings. */
 
 export interface LvmSettings {
-  /** Patterns like `r|^/dev/drbd|`: the first that fits a name counts. */
+  /** Patterns such as `r|^/dev/drbd|`. The first match decides. */
   readonly globalFilter: readonly string[];
   readonly filter: readonly string[];
-  /** Name of the file that lists all devices for LVM; undefined where that is off. */
+  /** Name of the LVM devices file; undefined if it is disabled. */
   readonly devicesFile: string | undefined;
   /** Whether logical volumes may hold volume groups. */
   readonly scansVolumes: boolean;
 }
 
-/** Settings to ask `lvmconfig --type full` for. */
+/** The settings to query with `lvmconfig --type full`. */
 export const LVM_SETTINGS = [
   'devices/global_filter',
   'devices/filter',
@@ -19,7 +19,7 @@ export const LVM_SETTINGS = [
   'devices/scan_lvs',
 ] as const;
 
-/** Undefined for text of another form. Versions without a devices file do not tell of it. */
+/** Returns undefined for an unknown format. Older LVM versions do not report the devices file settings. */
 export function parseLvmSettings(text: string): LvmSettings | undefined {
   const values = new Map(
     [...text.matchAll(/^\s*(\w+)=(.*)$/gm)].map(([, name = '', value = '']) => [name, value] as const),
@@ -37,18 +37,18 @@ export function parseLvmSettings(text: string): LvmSettings | undefined {
   };
 }
 
-/** Whether LVM looks at the device with these names; undefined when a pattern is beyond us. */
+/** Whether LVM scans the device with these names; undefined if a pattern cannot be evaluated. */
 export function isScanned(names: readonly string[], settings: LvmSettings): boolean | undefined {
   const verdicts = [settings.globalFilter, settings.filter].map((filter) => passes(names, filter));
   if (verdicts.includes(false)) return false;
   return verdicts.includes(undefined) ? undefined : true;
 }
 
-/** One accepted name is enough; a device that no pattern fits is accepted, too. */
+/** One accepted name is enough. A device that matches no pattern is also accepted. */
 function passes(names: readonly string[], filter: readonly string[]): boolean | undefined {
   const verdicts = names.map((name) => {
     for (const pattern of filter) {
-      // `a/.../`, `r|...|`, or a bracket and its counterpart.
+      // The delimiters vary: `a/.../`, `r|...|`, or a pair of brackets.
       const fits = isFound(pattern.slice(2, -1), name);
       if (fits === undefined) return 'unclear';
       if (fits) return pattern.startsWith('a') ? 'accepted' : 'rejected';
@@ -60,16 +60,16 @@ function passes(names: readonly string[], filter: readonly string[]): boolean | 
   return !verdicts.includes('rejected');
 }
 
-/** Devices that the devices file lists, by the names it has for them. */
+/** Returns the device names listed in the devices file. */
 export function devicesIn(text: string): readonly string[] {
   return [...text.matchAll(/\b(?:DEVNAME|IDNAME)=(\/dev\/\S+)/g)].map(([, name = '']) => name);
 }
 
-/** Patterns come from the settings of other programs. More repeats, or a repeated group, could take exponential time. */
+/** The patterns come from other programs' settings. Many quantifiers or a repeated group could take exponential time. */
 const MOST_REPEATS = 3;
 const LONGEST = 1_000;
 
-/** Whether the pattern is found in the text; undefined for a pattern that is not tried, or none. */
+/** Whether the pattern matches the text; undefined if the pattern is invalid or too complex. */
 export function isFound(pattern: string, text: string): boolean | undefined {
   const repeats = pattern.match(/[*+?{]/g)?.length ?? 0;
   if (pattern.length > LONGEST || repeats > MOST_REPEATS || /\)[*+?{]/.test(pattern)) return undefined;

@@ -1,27 +1,27 @@
-/** Units of systemd that bring DRBD up, promote it or start guests beside Picket. Pure. */
+/** Finds systemd units that bring up DRBD, promote it or start guests without Picket. */
 
 import { isActive, isEnabled, systemctl, type UnitProperties } from '../unit-states.ts';
 import { guestStarter } from '../units-here.ts';
 import { type Complaint, warning } from '../wanted.ts';
 
-/** What each does that is for Picket to do. */
+/** How each unit conflicts with Picket. */
 const OTHERS: Readonly<Record<string, string>> = {
-  'heartbeat.service': 'it promotes DRBD and starts services itself',
-  'rgmanager.service': 'it starts services itself',
-  'pacemaker.service': 'it promotes DRBD, starts guests and fences nodes itself',
-  'corosync.service': 'another cluster manager stands on it',
-  'drbd-reactor.service': 'its promoter makes nodes Primary itself',
+  'heartbeat.service': 'Heartbeat promotes DRBD and starts services independently of Picket',
+  'rgmanager.service': 'rgmanager starts services independently of Picket',
+  'pacemaker.service': 'Pacemaker promotes DRBD, starts guests and fences nodes independently of Picket',
+  'corosync.service': 'another cluster manager may be using it',
+  'drbd-reactor.service': 'its promoter plugin promotes nodes independently of Picket',
 };
 const DRBD = 'drbd.service';
 const GUESTS = 'libvirt-guests.service';
 export const MULTIPATH = 'multipathd.service';
 
-/** Names of all units that matter where cluster.xml has these DRBD resources. */
+/** Returns the names of all units that can interfere with these DRBD resources. */
 export function unitsBeside(resources: readonly string[]): readonly string[] {
   return [...Object.keys(OTHERS), DRBD, GUESTS, MULTIPATH, ...resources.flatMap(unitsOf)];
 }
 
-/** `alone`: whether cluster.xml has all DRBD resources of this host. */
+/** `alone` means that cluster.xml lists all of this host's DRBD resources. */
 export function unitComplaints(
   resources: readonly string[],
   states: ReadonlyMap<string, UnitProperties>,
@@ -34,26 +34,26 @@ export function unitComplaints(
     const name = unit.replace(/\.service$/, '');
     // The first command is not a step, because the operator must read what it stops.
     const remedy = isOn
-      ? { hint: `systemctl disable --now ${name}, which also stops what it runs` }
+      ? { hint: `systemctl disable --now ${name}, which also stops everything it manages` }
       : systemctl(['disable', name]);
-    found.push({ message: `${unit} ${isOn ? 'runs' : 'is enabled'} on this host: ${why}`, ...remedy });
+    found.push({ message: `${unit} ${isOn ? 'is running' : 'is enabled'} on this host: ${why}`, ...remedy });
   };
   for (const [unit, why] of Object.entries(OTHERS)) complain(unit, why);
   for (const unit of resources.flatMap(unitsOf).filter((one) => one.startsWith('drbd-promote@')))
-    complain(unit, 'it makes this node Primary, wherever the service runs');
+    complain(unit, 'it promotes this node regardless of where the service runs');
   for (const unit of resources.flatMap(unitsOf).filter((one) => one.startsWith('drbd@')))
     if (isEnabled(states.get(unit)))
       found.push(
         warning(
-          `${unit} is enabled on this host: a shutdown takes the disk down before Picket has moved the service`,
+          `${unit} is enabled on this host, so a shutdown takes the disk down before Picket has moved the service`,
           `systemctl disable '${unit}'`,
         ),
       );
-  // Resources that are not in cluster.xml need it.
+  // DRBD resources that are not in cluster.xml still need drbd.service.
   if (alone && isEnabled(states.get(DRBD)))
     found.push({
       message:
-        'drbd.service is enabled on this host: the boot waits there for the peer, and its reload disturbs migrations; Picket brings up what cluster.xml names',
+        'drbd.service is enabled on this host. It waits for the peer during boot, and reloading it disrupts migrations. Picket brings up the resources in cluster.xml itself',
       ...systemctl(['disable', 'drbd']),
     });
   if (isEnabled(states.get(GUESTS)))
@@ -62,7 +62,7 @@ export function unitComplaints(
 }
 
 function unitsOf(resource: string): readonly string[] {
-  // As systemd-escape writes it.
+  // This matches the escaping of systemd-escape.
   const name = resource.replace(/[^\w:.]|^\./g, (sign) =>
     [...new TextEncoder().encode(sign)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join(''),
   );

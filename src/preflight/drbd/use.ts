@@ -1,4 +1,4 @@
-/** What cluster.xml wants of a DRBD resource, where DRBD's own configuration has to agree. Pure. */
+/** How cluster.xml uses a DRBD resource. The DRBD configuration must be consistent with this. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -8,16 +8,16 @@ import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
 import { mayRunOn } from '../may-run.ts';
 
 export interface DrbdUse {
-  /** Whether all nodes are Primary for good. */
+  /** Whether all nodes are permanently Primary. */
   readonly shared: boolean;
-  /** Whether a guest has the device as its disk, so that nothing of the host may look into it. */
+  /** Whether the device is a guest's disk, which the host must not scan. */
   readonly guest: boolean;
-  /** All nodes of the file. */
+  /** All nodes in cluster.xml. */
   readonly nodes: readonly DrbdUseNode[];
   /** Name of this host's node. */
   readonly here: string;
   readonly deadtime: Millis;
-  /** Deadline of a start, which lasts as long as DRBD's handler when the peer is missing. */
+  /** The start timeout. If the peer is missing, a start takes as long as DRBD's handler. */
   readonly startTimeout: Millis;
 }
 
@@ -32,11 +32,11 @@ interface Used {
   readonly config: ClusterConfig;
   readonly service: ServiceConfig;
   readonly resource: ResourceConfig;
-  /** Id of this host's node. */
+  /** ID of this host's node. */
   readonly node: number;
 }
 
-/** For a type without an agent: nothing is known to be shorter. */
+/** The assumed start timeout for a type without an agent. */
 const LONGEST: Millis = 600_000;
 
 export function drbdUse({ config, service, resource, node }: Used, agents: AgentRegistry): DrbdUse {
@@ -58,7 +58,7 @@ export function drbdUse({ config, service, resource, node }: Used, agents: Agent
   };
 }
 
-/** Whether guests stand on the service's devices themselves, not on volumes that the host makes of them. */
+/** Whether guests use the service's devices directly, rather than LVM volumes that the host creates on them. */
 function hasGuestDisks(service: ServiceConfig): boolean {
   const kinds = startOrder(service).map(({ type, attributes }) => `${type} ${attributes['agent'] ?? ''}`);
   return kinds.some((kind) => kind.startsWith('vm ')) && !kinds.some((kind) => /lvm/i.test(kind));

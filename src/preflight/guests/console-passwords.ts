@@ -1,13 +1,13 @@
-/** Passwords of a guest's consoles (VNC, SPICE), which libvirt shows only when asked for secrets. Pure. */
+/** Handles a guest's console passwords (VNC, SPICE), which libvirt shows only with `--security-info`. */
 
 const GRAPHICS = /<graphics type='(\w+)'[^>]*/g;
 
-/** Kinds of consoles that have a password: `vnc`, `spice`. */
+/** Returns the console types that have a password, such as `vnc` or `spice`. */
 export function guardedConsoles(own: string): readonly string[] {
   return [...own.matchAll(GRAPHICS)].flatMap(([tag, type = '']) => (tag.includes(' passwd=') ? [type] : []));
 }
 
-/** `definition` with the passwords of `own`, where it has none itself. Both as libvirt writes them. */
+/** Adds the passwords from `own` to consoles in `definition` that have none. Both must be in libvirt's formatting. */
 export function withPasswordsOf(own: string, definition: string): string {
   const passwords = new Map(
     [...own.matchAll(GRAPHICS)].map(([tag, type]) => [

@@ -1,4 +1,4 @@
-/** Asks libvirt of this host for a guest's persistent definition and whether it runs, and defines guests. */
+/** Reads a guest's definition and state from the local libvirt, and defines guests. */
 import { guestSettings, hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
@@ -6,8 +6,8 @@ import { isAbsent } from '#src/libvirt/refusal.ts';
 import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { withPasswordsOf } from './console-passwords.ts';
 
-/** Deadline of libvirt, since a start waits for the answer. The guest's agent has a longer one of its own. */
-const LONGEST: Millis = 5_000;
+/** The timeout is short because a start waits for the result. The guest's agent has its own, longer timeout. */
+const TIMEOUT: Millis = 5_000;
 
 export type GuestPorts = VirshPorts & { readonly files: Pick<Files, 'read'> };
 
@@ -15,7 +15,7 @@ type DefinitionHere = { readonly kind: 'known'; readonly definition: string } | 
 
 type Unavailable =
   | { readonly kind: 'unknown' }
-  /** libvirt did not answer. */
+  /** libvirt did not respond. */
   | { readonly kind: 'silent'; readonly why: string };
 
 /** The local libvirt of a guest. `attributes` are those of its resource. Never rejects. */
@@ -23,10 +23,10 @@ export async function libvirtOf(
   ports: GuestPorts,
   attributes: Readonly<Record<string, string>>,
 ): Promise<Virsh> {
-  return virshAt(ports, hypervisorUri(attributes) ?? (await hostUri(ports.files)), LONGEST);
+  return virshAt(ports, hypervisorUri(attributes) ?? (await hostUri(ports.files)), TIMEOUT);
 }
 
-/** What the local libvirt has of a guest, without console passwords. */
+/** A guest's definitions in the local libvirt, without console passwords. */
 export interface LocalGuest {
   readonly kind: 'known';
   /** The persistent definition. */
@@ -76,7 +76,7 @@ async function dump(virsh: Virsh, guest: string, ...options: readonly string[]):
   return { kind: 'silent', why: answer.words };
 }
 
-/** Whether libvirt of this host runs the guest now. A copy that waits for its memory does not run. Never rejects. */
+/** Whether the guest is running on this host. An incoming migration copy is not. Never rejects. */
 export async function runsHere(virsh: Virsh, guest: string): Promise<boolean> {
   const answer = await virsh(['domstate', '--domain', guest]);
   return answer.kind === 'done' && answer.state?.state === 'running';

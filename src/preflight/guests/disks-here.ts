@@ -1,6 +1,6 @@
 /**
- * Looks at the disks of a guest on this host: whether they are there, and which disks they really are. The same path on
- * two hosts may be two disks; they are told apart by the number of a LUN, of a logical volume, of a DRBD resource.
+ * Checks that a guest's disks exist on this host, and identifies them. The same path may refer to different disks on
+ * two hosts, so disks are identified by their LUN, logical volume or DRBD resource.
  */
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
@@ -24,9 +24,9 @@ export const SHARED = [
 ];
 const DRBD_MAJOR = '147';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const LONGEST: Millis = 10_000;
+const TIMEOUT: Millis = 10_000;
 
-/** `drbd`: resources that must hold disks of the guest. `volumes`: see KeptGuest. Never rejects. */
+/** `drbd` lists the resources that must back the guest's disks. For `volumes`, see KeptGuest. Never rejects. */
 export async function disksHere(
   ports: HostPorts,
   virsh: Virsh,
@@ -35,11 +35,11 @@ export async function disksHere(
   volumes: readonly string[] = [],
 ): Promise<DisksHere> {
   const devices = await drbdDevices(ports, drbd);
-  const looked: (readonly [HostDisk, readonly Finding[]])[] = [];
+  const inspected: (readonly [HostDisk, readonly Finding[]])[] = [];
   for (const disk of domain.disks) {
     const comesLater = volumes.some((volume) => isOn(volume, disk.source));
-    looked.push(
-      await look(
+    inspected.push(
+      await inspectDisk(
         ports,
         virsh,
         { ...disk, optional: disk.optional || comesLater, guest: domain.name },
@@ -47,22 +47,27 @@ export async function disksHere(
       ),
     );
   }
-  const disks = looked.map(([disk]) => disk);
-  const findings = looked.flatMap(([, found]) => found);
+  const disks = inspected.map(([disk]) => disk);
+  const findings = inspected.flatMap(([, found]) => found);
   return { disks, findings: [...findings, ...drbdFindings(disks, drbd, devices)] };
 }
 
-/** `volume`: a logical volume, or the beginning of the paths of a whole group. */
+/** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
 function isOn(volume: string, path: string): boolean {
   if (path === volume) return true;
-  // A dash more belongs to the name of another group.
+  // A second dash is part of another group's name.
   return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
 }
 
 type GuestDisk = DomainDisk & { readonly guest: string };
-type Looked = readonly [HostDisk, readonly Finding[]];
+type Inspection = readonly [HostDisk, readonly Finding[]];
 
-async function look(ports: HostPorts, virsh: Virsh, disk: GuestDisk, devices: DrbdDevices): Promise<Looked> {
+async function inspectDisk(
+  ports: HostPorts,
+  virsh: Virsh,
+  disk: GuestDisk,
+  devices: DrbdDevices,
+): Promise<Inspection> {
   const { target, source, kind } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
   switch (kind) {
@@ -74,30 +79,30 @@ async function look(ports: HostPorts, virsh: Virsh, disk: GuestDisk, devices: Dr
       const [pool = '', volume = ''] = source.split('/', 2);
       const found = await virsh(['vol-path', '--pool', pool, '--vol', volume]);
       if (found.kind !== 'done') {
-        const fix = `define and start the storage pool ${pool} there, with the same volumes`;
+        const fix = `define and start the storage pool ${pool} on that host, with the same volumes`;
         return [bare, [error(`disk ${target}: ${found.words}`, fix)]];
       }
       const path = found.stdout.trim();
-      return lookAtPath(ports, { ...disk, source: path }, devices);
+      return inspectPath(ports, { ...disk, source: path }, devices);
     }
     case 'file':
     case 'block':
-      return lookAtPath(ports, disk, devices);
+      return inspectPath(ports, disk, devices);
   }
 }
 
-async function lookAtPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevices): Promise<Looked> {
+async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevices): Promise<Inspection> {
   const { target, source } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
   const stat = await ports.files.stat(source).catch(() => undefined);
   if (stat === undefined) {
     if (disk.optional) return [bare, []];
     const fix = isRemovable(disk)
-      ? `eject it (virsh change-media ${disk.guest} ${target} --eject --config), or put the file there`
-      : 'give this host the same disk, under the same path';
-    return [bare, [error(`disk ${target}: there is no ${source}`, fix)]];
+      ? `eject it (virsh change-media ${disk.guest} ${target} --eject --config), or copy the file to that host`
+      : 'make the same disk available on this host, under the same path';
+    return [bare, [error(`disk ${target}: ${source} does not exist`, fix)]];
   }
-  if (stat.kind === 'folder') return [bare, [error(`disk ${target}: ${source} is a folder`, '')]];
+  if (stat.kind === 'folder') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
   if (stat.kind === 'other') return [await blockDisk(ports, disk, devices), []];
   if (isRemovable(disk) || disk.readonly) return [{ ...bare, identity: 'read only', size: stat.size }, []];
   return fileDisk(ports, disk, stat.size);
@@ -107,15 +112,15 @@ function isRemovable({ device }: DomainDisk): boolean {
   return device === 'cdrom' || device === 'floppy';
 }
 
-async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: number): Promise<Looked> {
+async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: number): Promise<Inspection> {
   const found = await run(ports, 'findmnt', ['-nro', 'FSTYPE,SOURCE,TARGET', '-T', source]);
   const [type = '', from = '', mounted = ''] = (found ?? '').trim().split(' ');
   const disk: HostDisk = { target, source, identity: '', size };
   if (type === '') return [disk, []];
   if (SHARED.includes(type)) return [{ ...disk, identity: `${type} ${from} ${source}` }, []];
-  const text = `disk ${target}: ${source} lies on a file system of this host alone (${type} at ${mounted})`;
+  const text = `disk ${target}: ${source} is on a local file system (${type} at ${mounted})`;
   const fix =
-    'put it on DRBD, a LUN, or a file system that all nodes share: elsewhere that path is another disk';
+    'move it to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';
   return [disk, [error(text, fix)]];
 }
 
@@ -137,7 +142,7 @@ async function blockDisk(
   return { target, source, identity, size: Number(size) || 0 };
 }
 
-/** DRBD resources by name, with the device number of each volume. `known` false: drbdadm does not know the resource. */
+/** Device numbers of each DRBD resource's volumes. `known` is false if the resource is not defined on this host. */
 type DrbdDevices = ReadonlyMap<string, { readonly known: boolean; readonly numbers: readonly string[] }>;
 
 function drbdIdentity(numbers: string, devices: DrbdDevices): string {
@@ -148,7 +153,7 @@ function drbdIdentity(numbers: string, devices: DrbdDevices): string {
   return '';
 }
 
-/** All resources that drbdadm knows, and the wanted ones; nothing where there is no DRBD. */
+/** Looks up the required resources and all others that drbdadm lists. */
 async function drbdDevices(ports: HostPorts, wanted: readonly string[]): Promise<DrbdDevices> {
   const listed = (await run(ports, 'drbdadm', ['sh-resources'])) ?? '';
   const names = new Set([...wanted, ...listed.split(/\s+/).filter((name) => name !== '')]);
@@ -169,12 +174,15 @@ function drbdFindings(
   return wanted.flatMap((name): readonly Finding[] => {
     if (devices.get(name)?.known !== true)
       return [
-        error(`drbdadm does not know the resource ${name} here`, `copy /etc/drbd.d/${name}.res to this host`),
+        error(
+          `DRBD resource ${name} is not defined on this host`,
+          `copy /etc/drbd.d/${name}.res to this host`,
+        ),
       ];
     if (disks.some(({ identity }) => identity.startsWith(`DRBD ${name} volume`))) return [];
     const minors = (devices.get(name)?.numbers ?? []).map((number) => `/dev/drbd${number.split(':')[1]}`);
-    const text = `no disk of the guest is the DRBD resource ${name} (${minors.join(', ') || 'no device'})`;
-    return [error(text, 'name the resource that it uses, or give the guest that device as its disk')];
+    const text = `none of the guest's disks is on DRBD resource ${name} (${minors.join(', ') || 'no device'})`;
+    return [error(text, 'specify the resource that the guest uses, or attach this device to the guest')];
   });
 }
 
@@ -183,12 +191,12 @@ async function readLine({ files }: HostPorts, path: string): Promise<string> {
   return bytes === undefined ? '' : new TextDecoder().decode(bytes).trim();
 }
 
-/** Standard output; undefined when it could not be run or failed. */
+/** Returns the standard output, or undefined if the program failed or could not be run. */
 async function run(
   { commands }: HostPorts,
   file: string,
   args: readonly string[],
 ): Promise<string | undefined> {
-  const outcome = await commands.run({ file, args, env: { PATH, LC_ALL: 'C' }, timeout: LONGEST });
+  const outcome = await commands.run({ file, args, env: { PATH, LC_ALL: 'C' }, timeout: TIMEOUT });
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
 }

@@ -1,4 +1,4 @@
-/** Whether this host could run guests that are defined elsewhere: `guests-fit-here`. Asks, and changes nothing. */
+/** Implements `guests-fit-here`, a read-only check of whether this host can run guests that are defined elsewhere. */
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
@@ -20,7 +20,7 @@ import {
 } from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
 
-/** `node`: this node, which needs no connection to itself. Never rejects. */
+/** `node` is this node, which is excluded from the connection test. Never rejects. */
 export async function fitsHere(
   ports: HostPorts & VirshPorts,
   { guests }: FitQuestion,
@@ -48,7 +48,7 @@ export async function fitsHere(
   return { guests: fits };
 }
 
-/** What would prevent a start of the guest on this host, or make it lose state. Never rejects. */
+/** Finds problems that would prevent the guest from starting on this host, or make it lose state. Never rejects. */
 export async function standbyFindings(
   ports: HostPorts,
   virsh: Virsh,
@@ -74,8 +74,8 @@ export async function standbyFindings(
 type Peers = FitQuestion['guests'][number]['peers'];
 
 /**
- * The nodes, with the URI that the agent tries first to reach libvirt there, for a guest with the given attributes. All
- * nodes have this host's hypervisor, unless the attributes name one.
+ * Returns a function that lists each node's preferred migration URI for a guest's attributes. Nodes are assumed to run
+ * the same hypervisor as this host, unless the attributes specify one.
  */
 export async function findPeers(
   { files }: Pick<HostPorts, 'files'>,
@@ -92,7 +92,7 @@ export async function findPeers(
   };
 }
 
-const LATE = 'try again when the host is less busy; systemctl status libvirtd says whether it hangs';
+const LATE = 'retry when the host is less busy, and check for a hang with systemctl status libvirtd';
 
 async function fitOf(
   ports: HostPorts,
@@ -117,7 +117,11 @@ async function fitOf(
     ...(await networkFindings(ports, virsh, domain)),
     ...(await memoryFindings(ports, domain)),
     ...[...new Set(domain.tied)].map((text) =>
-      warning('migration', text, 'it can be started on another host after a stop, but not migrated live'),
+      warning(
+        'migration',
+        text,
+        'the guest can be stopped and started on another host, but not migrated live',
+      ),
     ),
   ];
   return { name: domain.name, findings: all, disks, cpu: hostCpu(capabilities) };
@@ -132,35 +136,41 @@ function capabilityArgs({ type, arch, machine, emulator }: DomainDefinition): re
 }
 
 function machineFinding({ machine }: DomainDefinition, why: string): Finding {
-  const words = why.replace(/^invalid argument: /, '');
-  // The words come in the language of the host, and name the type in any.
-  const isType = /machine/.test(words) || (machine !== undefined && words.includes(machine));
+  const message = why.replace(/^invalid argument: /, '');
+  // The message may be localized, but it always contains the machine type.
+  const isType = /machine/.test(message) || (machine !== undefined && message.includes(machine));
   const fix = isType
     ? `install the same version of QEMU on all nodes, or change the guest's machine type (${machine})`
-    : 'install the same packages for virtualization on all nodes';
-  return error(words, fix);
+    : 'install the same virtualization packages on all nodes';
+  return error(message, fix);
 }
 
 function capabilityFindings(domain: DomainDefinition, capabilities: XmlNode | undefined): readonly Finding[] {
   const found: Finding[] = [];
   const most = Number(find(capabilities, 'vcpu')[0]?.attributes['max'] ?? Number.POSITIVE_INFINITY);
   if (domain.vcpus > most)
-    found.push(error(`it has ${domain.vcpus} CPUs, and this host gives at most ${most}`, 'give it fewer'));
+    found.push(
+      error(
+        `the guest has ${domain.vcpus} CPUs, but this host supports at most ${most}`,
+        "reduce the guest's CPU count",
+      ),
+    );
   const { mode, model } = domain.cpu;
   const supported = find(capabilities, 'cpu', 'mode').find(({ attributes }) => attributes['name'] === mode);
   if (mode !== '' && supported !== undefined && supported.attributes['supported'] !== 'yes')
-    found.push(error(`CPU mode ${mode} is not supported here`, 'choose another <cpu> for the guest'));
+    found.push(error(`CPU mode ${mode} is not supported on this host`, 'choose another <cpu> for the guest'));
   if (mode === 'custom' && model !== '') {
     const known = find(supported, 'model').find(({ text }) => text === model);
-    if (known === undefined) found.push(error(`CPU model ${model} is not known here`, CPU_FIX));
-    else if (known.attributes['usable'] === 'no') found.push(error(`this host can't be a ${model}`, CPU_FIX));
+    if (known === undefined) found.push(error(`CPU model ${model} is unknown on this host`, CPU_FIX));
+    else if (known.attributes['usable'] === 'no')
+      found.push(error(`this host cannot provide CPU model ${model}`, CPU_FIX));
   }
   return found;
 }
 
-const CPU_FIX = 'choose a CPU model that all nodes have: virsh hypervisor-cpu-baseline finds one';
+const CPU_FIX = 'choose a CPU model that all nodes support; virsh hypervisor-cpu-baseline computes one';
 
-/** Compares the host's CPU with a running guest's, which has features its definition does not name (`host-model`). */
+/** Compares the host's CPU with the running guest's, which may have features not in its definition (`host-model`). */
 async function cpuFindings(
   virsh: Virsh,
   domain: DomainDefinition,
@@ -171,7 +181,7 @@ async function cpuFindings(
   const where = ['--virttype', type, '--arch', arch ?? '', '--machine', machine ?? ''];
   const compared = await virsh(['hypervisor-cpu-compare', ...where, '/dev/stdin'], runningCpu);
   if (compared.kind === 'done' || !/incompatible/.test(compared.words)) return [];
-  const text = 'the CPU that the running guest has is more than this host can give';
+  const text = 'the running guest uses CPU features that this host lacks';
   return [{ severity: 'error', stops: 'migration', text, fix: CPU_FIX }];
 }
 
@@ -181,12 +191,16 @@ async function fileFindings({ files }: HostPorts, domain: DomainDefinition): Pro
     .filter(({ path }, index) => there[index] === undefined && !isLibvirtState(path))
     .map(({ what, path }) =>
       what === 'nvram'
-        ? warning('start', `${path} (nvram) is not here: it would start with an empty one`, COPY_FIX)
-        : error(`there is no ${path} (${what})`, COPY_FIX),
+        ? warning(
+            'start',
+            `${path} (nvram) does not exist, so the guest would start with empty NVRAM`,
+            COPY_FIX,
+          )
+        : error(`${path} (${what}) does not exist`, COPY_FIX),
     );
 }
 
-const COPY_FIX = 'copy it there, or keep it on storage that all nodes share';
+const COPY_FIX = 'copy the file to that host, or keep it on shared storage';
 
 async function networkFindings(
   { files }: HostPorts,
@@ -198,13 +212,13 @@ async function networkFindings(
     if (kind === 'network') {
       const active = await virsh(['net-list', '--name']);
       const isActive = active.kind === 'done' && active.stdout.split('\n').includes(source);
-      const fix = `virsh net-start ${source}; virsh net-autostart ${source}, or define it there first`;
-      if (!isActive) found.set(source, error(`libvirt's network ${source} is not active here`, fix));
+      const fix = `virsh net-start ${source}; virsh net-autostart ${source} (define the network first if necessary)`;
+      if (!isActive) found.set(source, error(`libvirt network ${source} is not active on this host`, fix));
     } else if (kind !== 'other') {
       const there = await files.stat(`/sys/class/net/${source}`).catch(() => undefined);
       const what = kind === 'bridge' ? 'bridge' : 'interface';
-      const fix = `make the ${what} ${source} on this host, as on the others`;
-      if (there === undefined) found.set(source, error(`there is no ${what} ${source}`, fix));
+      const fix = `create ${what} ${source} on this host, as on the other nodes`;
+      if (there === undefined) found.set(source, error(`${what} ${source} does not exist`, fix));
     }
   }
   return [...found.values()];
@@ -217,8 +231,8 @@ async function memoryFindings(
   const isXen = await isXenHost(ports.files);
   const total = isXen ? (await xenMemory(ports.commands))?.totalKiB : await memoryOfHost(ports);
   if (total === undefined || total > memoryKiB) return [];
-  const text = `it needs ${mebi(memoryKiB)} MiB, and this host has ${mebi(total)}`;
-  return [error(text, 'give the guest less memory, or this host more')];
+  const text = `the guest needs ${mebi(memoryKiB)} MiB, but this host has only ${mebi(total)} MiB`;
+  return [error(text, "reduce the guest's memory, or add memory to this host")];
 }
 
 async function memoryOfHost({ files }: HostPorts): Promise<number | undefined> {

@@ -1,29 +1,29 @@
-/** Answers of the members about guests, and the report made of them. They travel as JSON: fields are only added. */
+/** Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added. */
 import type { Step } from '#src/conditions/step.ts';
 
-/** A guest that libvirt of a host knows. */
+/** A guest in a host's libvirt. */
 export interface HostGuest {
   readonly name: string;
   readonly uuid: string;
   readonly state: 'running' | 'paused' | 'off' | 'other';
-  /** Whether libvirt starts the guest by itself when the host boots. */
+  /** Whether libvirt starts the guest automatically at boot. */
   readonly autostart: boolean;
-  /** Whether the guest vanishes from libvirt when it ends. */
+  /** Whether the guest disappears from libvirt when it stops. */
   readonly transient: boolean;
   /** The definition without secrets; for a transient guest, that of the running one. */
   readonly definition: string;
-  /** `<cpu>` as it is while the guest runs; empty when it does not. */
+  /** The `<cpu>` element of the running guest; empty if the guest is off. */
   readonly runningCpu: string;
-  /** Consoles that have a password there (`vnc`); absent from a node that does not tell. */
+  /** Console types that have a password, such as `vnc`. Absent if the node does not report them. */
   readonly guarded?: readonly string[];
 }
 
-/** Answer of a member to `guests-here`. */
+/** A member's reply to `guests-here`. */
 export interface HostGuests {
-  /** Why libvirt can't be asked; empty when it can. */
+  /** Why libvirt could not be queried; empty on success. */
   readonly problem: string;
   readonly guests: readonly HostGuest[];
-  /** Findings about the host itself; absent from a node that does not look for any. */
+  /** Findings about the host itself. Absent if the node does not check for them. */
   readonly host?: readonly Finding[];
 }
 
@@ -31,18 +31,18 @@ export interface HostGuests {
 export interface FitQuestion {
   readonly guests: readonly {
     readonly definition: string;
-    /** `<cpu>` as it is while the guest runs; empty when it does not. */
+    /** The `<cpu>` element of the running guest; empty if the guest is off. */
     readonly runningCpu: string;
-    /** DRBD resources that must hold disks of the guest. */
+    /** DRBD resources that must back the guest's disks. */
     readonly drbd: readonly string[];
-    /** See KeptGuest. Older versions leave it out. */
+    /** See KeptGuest. Absent from older versions. */
     readonly volumes?: readonly string[];
-    /** The nodes, and how their libvirt is reached for a migration. */
+    /** The nodes and their libvirt URIs for migration. */
     readonly peers: readonly { readonly node: string; readonly uri: string }[];
   }[];
 }
 
-/** Answer of a member to `guests-fit-here`. */
+/** A member's reply to `guests-fit-here`. */
 export interface HostFits {
   readonly guests: readonly GuestFit[];
 }
@@ -66,23 +66,23 @@ export interface PeerReach {
   readonly timedOut?: boolean;
 }
 
-/** A disk of a guest, as a host has it. */
+/** A guest's disk as seen on one host. */
 export interface HostDisk {
   readonly target: string;
   readonly source: string;
   /** Compared between hosts, which may run different versions, so its format is frozen. Empty if unknown. */
   readonly identity: string;
-  /** Bytes; 0 when that can't be told. */
+  /** Size in bytes; 0 if unknown. */
   readonly size: number;
 }
 
-/** A reason why a guest can't start on a host, or can't migrate there. */
+/** A reason why a guest cannot start on a host or migrate to it. */
 export interface Finding {
   readonly severity: 'error' | 'warning';
-  /** The operation that is stopped: `start` also stops migration. */
+  /** The operation that is prevented. `start` also prevents migration. */
   readonly stops: 'start' | 'migration';
   readonly text: string;
-  /** The way out. */
+  /** The suggested remedy. */
   readonly fix: string;
   /** Commands that replace `fix`, or none. Set on findings about the host, except in released versions. */
   readonly steps?: readonly Step[];
@@ -100,24 +100,24 @@ export function warning(stops: Finding['stops'], text: string, fix: string): Fin
 export interface GuestReport {
   readonly name: string;
   readonly uuid: string;
-  /** The service of cluster.xml that holds it; null when Picket does not look after it. */
+  /** The service that contains the guest; null if Picket does not manage it. */
   readonly service: string | null;
-  /** Nodes whose libvirt knows the guest. */
+  /** Nodes on which the guest is defined. */
   readonly on: readonly {
     readonly node: string;
     readonly state: HostGuest['state'];
     readonly autostart: boolean;
   }[];
   readonly nodes: readonly GuestNode[];
-  /** Findings that hold on every node. */
+  /** Findings that apply to every node. */
   readonly findings: readonly Finding[];
 }
 
 export interface GuestNode {
   readonly node: string;
-  /** Whether nothing speaks against a start there. */
+  /** Whether the guest can start on the node. */
   readonly starts: boolean;
-  /** Whether nothing speaks against a live migration there either, as far as that can be seen. */
+  /** Whether the guest can also migrate live to the node, as far as the checks can determine. */
   readonly migrates: boolean;
   readonly findings: readonly Finding[];
 }

@@ -1,4 +1,4 @@
-/** Which guests libvirt of this host knows, and in what state: `guests-here`. Asks, and changes nothing. */
+/** Implements `guests-here`, which lists the guests in the local libvirt and their states. */
 import type { Files } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
@@ -6,9 +6,9 @@ import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { guardedConsoles } from './console-passwords.ts';
 import type { HostGuest, HostGuests } from './guest-types.ts';
 
-/** Most guests that are reported. */
-const MOST_GUESTS = 500;
-const AT_A_TIME = 4;
+/** Maximum number of guests to report. */
+const MAX_GUESTS = 500;
+const BATCH_SIZE = 4;
 
 /** The guests, or the problem with libvirt. Never rejects. */
 export async function guestsHere(
@@ -25,11 +25,11 @@ export async function guestsHere(
   const [all = [], running = [], paused = [], off = [], autostart = [], transient = []] =
     listed as readonly (readonly string[])[];
   const guests: HostGuest[] = [];
-  for (let at = 0; at < Math.min(all.length, MOST_GUESTS); at += AT_A_TIME) {
-    const some = all.slice(at, at + AT_A_TIME).map(async (name): Promise<readonly HostGuest[]> => {
+  for (let at = 0; at < Math.min(all.length, MAX_GUESTS); at += BATCH_SIZE) {
+    const some = all.slice(at, at + BATCH_SIZE).map(async (name): Promise<readonly HostGuest[]> => {
       const isTransient = transient.includes(name);
       const dumped = await virsh(['dumpxml', ...(isTransient ? [] : ['--inactive']), '--domain', name]);
-      // The guest is gone since it was listed.
+      // The guest has disappeared since it was listed.
       if (dumped.kind !== 'done') return [];
       const state = stateOf(name, { running, paused, off });
       const uuid = parseDomain(dumped.stdout)?.uuid ?? '';
@@ -44,14 +44,14 @@ export async function guestsHere(
   return { problem: '', guests };
 }
 
-/** Consoles of the guest that have a password. The passwords themselves go nowhere. */
+/** Returns the console types that have a password, without the passwords. */
 async function guardedHere(virsh: Virsh, name: string, definition: string): Promise<readonly string[]> {
   if (!definition.includes('<graphics')) return [];
   const dumped = await virsh(['dumpxml', '--inactive', '--security-info', '--domain', name]);
   return dumped.kind === 'done' ? guardedConsoles(dumped.stdout) : [];
 }
 
-/** The CPU of a guest as it runs; empty when it does not, or that can't be told. */
+/** Returns the CPU definition of a running guest, or an empty string if it is unavailable. */
 async function runningCpu(virsh: Virsh, name: string, state: HostGuest['state']): Promise<string> {
   if (state === 'off') return '';
   const dumped = await virsh(['dumpxml', '--migratable', '--domain', name]);

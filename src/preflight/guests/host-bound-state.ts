@@ -4,7 +4,7 @@ import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Finding } from './guest-types.ts';
 
-/** What the guest would lack on this host. Never rejects. */
+/** Finds the state that the guest would lack on this host. Never rejects. */
 export async function stateFindings(
   virsh: Virsh,
   { name, tpm, secrets }: DomainDefinition,
@@ -14,14 +14,14 @@ export async function stateFindings(
     findings.push({
       severity: 'warning',
       stops: 'start',
-      text: 'it uses the TPM of its host, so its keys are not available on any other host',
+      text: "the guest uses its host's TPM, so its keys are not available on any other host",
       fix: `give it an emulated TPM with virsh edit ${name}`,
     });
   else if (tpm !== undefined && !isLibvirtState(tpm))
     findings.push({
       severity: 'warning',
       stops: 'start',
-      text: `Picket does not copy its TPM state in ${tpm} between hosts`,
+      text: `Picket does not copy the guest's TPM state in ${tpm} between hosts`,
       fix: 'make sure that this path is on shared storage',
     });
   const listed = secrets.length === 0 ? undefined : await virsh(['secret-list']);

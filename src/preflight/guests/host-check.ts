@@ -1,4 +1,4 @@
-/** Finds settings of this host that endanger guests: libvirt's hook is missing, something else starts guests ... */
+/** Finds host settings that endanger guests, such as a missing libvirt hook or a unit that starts guests at boot. */
 import { advise } from '#src/conditions/advise.ts';
 import type { Commands, Files } from '#src/host/ports.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
@@ -7,11 +7,11 @@ import type { Complaint } from '../wanted.ts';
 import type { Finding } from './guest-types.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
-/** Version of the hook; packaging/libvirt/picket states the same. */
+/** Must match the version in packaging/libvirt/picket. */
 export const HOOK_VERSION = 4;
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** `postcopy`: guests that are to migrate by post-copy. Never rejects. */
+/** `postcopy` lists the guests that are configured for post-copy migration. Never rejects. */
 export async function checkHost(
   ports: { readonly commands: Pick<Commands, 'run'>; readonly files: Pick<Files, 'read' | 'stat'> },
   postcopy: readonly string[],
@@ -35,7 +35,7 @@ export async function checkHost(
     found.push({
       severity: 'warning',
       stops: 'migration',
-      text: `${USERFAULTFD} is 0: no guest with postcopy="yes" can come here by a live migration (${postcopy.join(', ')})`,
+      text: `${USERFAULTFD} is 0, so guests with postcopy="yes" cannot migrate live to this host (${postcopy.join(', ')})`,
       fix: `echo ${USERFAULTFD}=1 >/etc/sysctl.d/60-qemu-postcopy.conf; sysctl --system`,
       steps: [],
     });
@@ -54,8 +54,8 @@ function asFinding({ severity = 'warning', message, hint = '', steps = [] }: Com
 const USERFAULTFD = 'vm.unprivileged_userfaultfd';
 
 /**
- * Whether the kernel forbids post-copy migration to QEMU, which is its default since 5.11. Fedora's and RHEL's libvirt
- * allows it, Debian's does not; versions whose qemu.conf names the device /dev/userfaultfd give guests that instead.
+ * Whether the kernel denies QEMU the userfaultfd that post-copy needs, which is the default since Linux 5.11. libvirt
+ * enables it on Fedora and RHEL, but not on Debian. Versions whose qemu.conf lists /dev/userfaultfd use that instead.
  */
 async function forbidsPostcopy(files: Pick<Files, 'read'>): Promise<boolean> {
   const text = async (path: string): Promise<string> =>
@@ -65,8 +65,8 @@ async function forbidsPostcopy(files: Pick<Files, 'read'>): Promise<boolean> {
 }
 
 /**
- * The problem with libvirt's hook; undefined when there is none. The hook stands in its folder, or is called by the one
- * hook that libvirt before 6.5 has, from wherever it is then. `driver`: as libvirt calls its hooks.
+ * Returns the problem with the libvirt hook, if any. The hook is either installed in the hook directory or called from
+ * the single hook script that libvirt before 6.5 supports. `driver` is libvirt's name for the hook.
  */
 async function hookProblem(
   files: Pick<Files, 'read' | 'stat'>,
@@ -80,17 +80,17 @@ async function hookProblem(
   if (own === undefined)
     return (await text(driver))?.includes('picket') === true
       ? undefined
-      : `${HOOK} is not installed: ${RISK}`;
+      : `${HOOK} is not installed, so ${RISK}`;
   const mode = (await files.stat(`${HOOKS}/${driver}.d/picket`).catch(() => undefined))?.mode ?? 0;
-  if ((mode & 0o111) === 0) return `${HOOK} may not be executed: ${RISK}`;
+  if ((mode & 0o111) === 0) return `${HOOK} is not executable, so ${RISK}`;
   const version = Number(/^version=(\d+)$/m.exec(own)?.[1] ?? 1);
   if (version === HOOK_VERSION) return undefined;
   const age = version < HOOK_VERSION ? 'older' : 'newer';
-  return `${HOOK} is ${age} than picketd: it may let guests start where they may not, or refuse what picketd does`;
+  return `${HOOK} is ${age} than picketd, so it may allow unsafe guest starts or block picketd's own operations`;
 }
 
-const HOOK = "libvirt's hook of Picket";
-const RISK = 'nothing keeps a guest from being started here by hand while it runs elsewhere';
+const HOOK = "Picket's libvirt hook";
+const RISK = 'a guest can be started manually on this host while it runs elsewhere';
 
 function installation(driver: 'qemu' | 'libxl'): Omit<Complaint, 'message'> {
   const paths = ['/usr/lib/picket/packaging/libvirt/picket', `${HOOKS}/${driver}.d/picket`];

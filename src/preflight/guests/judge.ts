@@ -1,4 +1,4 @@
-/** Decides from all hosts' answers which can run a guest and take it from each other, as no host can alone. Pure. */
+/** Combines the replies of all hosts to determine where a guest can start and migrate. */
 import { legacy } from '#src/conditions/legacy.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -15,18 +15,18 @@ import {
   warning,
 } from './guest-types.ts';
 
-/** The guests of one node; `problem` instead when it did not answer. */
+/** The guests of one node, or `problem` if it did not respond. */
 export interface NodeGuests extends HostGuests {
   readonly node: string;
 }
 
 export interface NodeFits extends Partial<HostFits> {
   readonly node: string;
-  /** Why the node did not answer; empty when it did. */
+  /** Why the node did not respond; empty if it did. */
   readonly problem: string;
 }
 
-/** The definition that counts: that of the node where the guest runs, else of the first node that knows it. */
+/** Returns the authoritative definition: from the node that runs the guest, or else the first node that has one. */
 export function definedBy(name: string, hosts: readonly NodeGuests[]): HostGuest | undefined {
   const all = hosts.flatMap(({ guests }) => guests.filter((guest) => guest.name === name));
   return all.find(({ state }) => state !== 'off') ?? all[0];
@@ -43,9 +43,9 @@ export function judge(
   );
   const definition = definedBy(name, hosts);
   const reference = known.find((one) => one.uuid === definition?.uuid && one.state === definition.state);
-  // For a guest that no node knows, only the nodes that did not answer can be reported.
-  const told = fits.filter((fit) => definition !== undefined || silence(fit, hosts) !== '');
-  const nodes = told.map((fit): GuestNode => {
+  // If no node has the guest, only the nodes that did not respond can be reported.
+  const reportable = fits.filter((fit) => definition !== undefined || problemOf(fit, hosts) !== '');
+  const nodes = reportable.map((fit): GuestNode => {
     const findings = nodeFindings(name, reference?.node, definition, fit, hosts, fits);
     const errors = findings.filter(({ severity }) => severity === 'error');
     const starts = errors.every(({ stops }) => stops !== 'start');
@@ -67,10 +67,13 @@ function unknownGuest(name: string, hosts: readonly NodeGuests[]): Finding {
   const bare = name.replace(/^\w+:/, '');
   const meant = names.includes(bare) ? bare : nearest(bare, names);
   const silent = hosts.filter(({ problem }) => problem !== '').map(({ node }) => node);
-  const where = silent.length === 0 ? 'on any node' : `(${silent.join(', ')} did not answer)`;
+  const where =
+    silent.length === 0
+      ? 'on any node'
+      : `on the nodes that responded (no response from ${silent.join(', ')})`;
   return error(
-    `libvirt knows no guest ${name} ${where}${meant === undefined ? '' : `: did you mean ${meant}?`}`,
-    'picket guest list shows all of them; virsh define FILE makes a new one known',
+    `guest ${name} is not defined in libvirt ${where}${meant === undefined ? '' : `; did you mean ${meant}?`}`,
+    'list all guests with picket guest list, or define a new one with virsh define FILE',
   );
 }
 
@@ -82,14 +85,14 @@ function guestFindings(name: string, known: readonly Known[], definition: HostGu
   if (up.length > 1)
     found.push(
       error(
-        `it runs on ${up.join(' and ')} at once`,
-        'stop all but one now: two copies destroy its disks; then check its file systems',
+        `the guest is running on ${up.join(' and ')} at the same time`,
+        'stop all copies but one immediately, because they corrupt its disks. Then check its file systems',
       ),
     );
   if (definition.transient)
     found.push(
       error(
-        'it is transient: its definition is gone when it ends',
+        'the guest is transient, so its definition is lost when it stops',
         `virsh dumpxml ${name} > FILE; virsh define FILE`,
       ),
     );
@@ -97,7 +100,7 @@ function guestFindings(name: string, known: readonly Known[], definition: HostGu
     if (autostart)
       found.push(
         error(
-          `libvirt of ${node} starts it by itself when the host boots, perhaps for the second time`,
+          `libvirt on ${node} starts the guest automatically at boot, even if it is running elsewhere`,
           `on ${node}: virsh autostart --disable ${name}`,
         ),
       );
@@ -114,8 +117,8 @@ function nodeFindings(
 ): readonly Finding[] {
   const { node } = fit;
   const host = hosts.find((one) => one.node === node);
-  const silent = silence(fit, hosts);
-  if (silent !== '') return [error(silent, 'start libvirtd there: systemctl start libvirtd')];
+  const silent = problemOf(fit, hosts);
+  if (silent !== '') return [error(silent, 'run systemctl start libvirtd on that node')];
   const own = fit.guests?.find((one) => one.name === name);
   const other = host?.guests.find((one) => one.name === name);
   const twin =
@@ -123,8 +126,8 @@ function nodeFindings(
       ? []
       : [
           error(
-            `another guest there has its name (${other.uuid}; the other one is ${definition.uuid})`,
-            `rename or undefine one of them: virsh domrename, virsh undefine`,
+            `a different guest on that node has the same name (UUID ${other.uuid} instead of ${definition.uuid})`,
+            `rename one of them with virsh domrename, or remove it with virsh undefine`,
           ),
         ];
   const first = fits.find((one) => one.node === reference)?.guests?.find((one) => one.name === name);
@@ -141,12 +144,12 @@ function nodeFindings(
   ];
 }
 
-/** Why a node did not answer; empty when it did. */
-function silence(fit: NodeFits, hosts: readonly NodeGuests[]): string {
+/** Returns why a node did not respond, or an empty string. */
+function problemOf(fit: NodeFits, hosts: readonly NodeGuests[]): string {
   return fit.problem || hosts.find(({ node }) => node === fit.node)?.problem || '';
 }
 
-/** Definitions travel without passwords, so a host that lacks one would run the guest with an open console. */
+/** Definitions are copied without passwords, so a host that lacks one would run the guest with an open console. */
 function openConsoles(
   definition: HostGuest | undefined,
   own: HostGuest | undefined,
@@ -159,12 +162,12 @@ function openConsoles(
   return open.map((kind) => ({
     severity: 'warning',
     stops: 'start',
-    text: `started here, its ${kind} console has no password, unlike on ${reference}`,
+    text: `on this node, the guest's ${kind} console would have no password, unlike on ${reference}`,
     fix: `on ${reference}: virsh dumpxml --inactive --security-info ${name} | ssh ${node} virsh define /dev/stdin`,
   }));
 }
 
-/** Compares two hosts that both have all the guest asks for. */
+/** Compares the guest's disks and the CPU on two hosts. */
 function compare(own: GuestFit, first: GuestFit, reference: string | undefined): readonly Finding[] {
   const found: Finding[] = [];
   for (const disk of own.disks) {
@@ -175,27 +178,35 @@ function compare(own: GuestFit, first: GuestFit, reference: string | undefined):
     found.push({
       severity: 'warning',
       stops: 'migration',
-      text: `this host's CPU is ${own.cpu}, that of ${reference} ${first.cpu}`,
-      fix: 'give the guest a CPU model that both have (mode="custom"), or it may not migrate live',
+      text: `this host's CPU is ${own.cpu}, but ${reference} has ${first.cpu}`,
+      fix: 'give the guest a CPU model that both hosts support (mode="custom"), or live migration may fail',
     });
   return found;
 }
 
 function compareDisks(own: HostDisk, first: HostDisk, reference: string | undefined): readonly Finding[] {
   const what = `disk ${own.target} (${own.source})`;
-  const fix = `give both hosts the same disk under that path: ${reference} has the one in use`;
+  const fix = `make the disk that ${reference} uses available under the same path on both hosts`;
   if (own.identity !== '' && first.identity !== '' && own.identity !== first.identity)
     return [
-      error(`${what} is another disk than on ${reference}: ${own.identity}, not ${first.identity}`, fix),
+      error(
+        `${what} is not the same disk as on ${reference}: ${own.identity} instead of ${first.identity}`,
+        fix,
+      ),
     ];
   if (own.size !== first.size && own.size > 0 && first.size > 0)
-    return [error(`${what} has ${own.size} bytes, and ${first.size} on ${reference}: another disk`, fix)];
+    return [
+      error(
+        `${what} is not the same disk as on ${reference}: ${own.size} bytes instead of ${first.size}`,
+        fix,
+      ),
+    ];
   if (own.identity !== '' || own.size === 0) return [];
-  const text = `${what}: whether it is the same disk as on ${reference} can't be seen`;
-  return [warning('start', text, 'make sure that it is')];
+  const text = `cannot verify that ${what} is the same disk as on ${reference}`;
+  return [warning('start', text, 'verify this manually')];
 }
 
-/** Reports nodes that can't reach libvirt of `node`: a migration needs a connection of its source to its target. */
+/** Reports nodes that cannot reach libvirt on `node`. A migration's source must connect to its target. */
 function unreached(
   guest: string,
   node: string,
@@ -208,13 +219,13 @@ function unreached(
       const own = one.guests?.find(({ name }) => name === guest);
       const peer = own?.peers.find((each) => each.node === node);
       if (peer === undefined || peer.why === '') return [];
-      // A timeout is not a problem of SSH keys, which are refused immediately.
+      // A timeout does not indicate an SSH key problem, because a bad key is refused immediately.
       if (peer.timedOut ?? legacy.isLibvirtTimeout(peer.why)) {
-        const silent = `libvirt of ${node} did not answer ${one.node} within ${QUERY_MS / 1_000} s (${peer.uri})`;
+        const silent = `libvirt on ${node} did not respond to ${one.node} within ${QUERY_MS / 1_000} s (${peer.uri})`;
         return [error(silent, `on ${one.node}: ${query(peer.uri)}`, 'migration')];
       }
-      const text = `${one.node} can't reach libvirt of ${node} (${peer.uri}): ${peer.why}`;
-      return [error(text, wayTo(one.node, peer.uri), 'migration')];
+      const text = `${one.node} cannot reach libvirt on ${node} (${peer.uri}): ${peer.why}`;
+      return [error(text, connectionRemedy(one.node, peer.uri), 'migration')];
     });
 }
 
@@ -222,8 +233,8 @@ function query(uri: string): string {
   return `virsh -c '${uri}' uri`;
 }
 
-function wayTo(from: string, uri: string): string {
-  const works = `${query(uri)} must work there as root, without a question`;
+function connectionRemedy(from: string, uri: string): string {
+  const works = `${query(uri)} must succeed as root without prompting`;
   const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
   return host === undefined ? `on ${from}: ${works}` : `on ${from} as root: ssh-copy-id ${host}; ${works}`;
 }

@@ -1,27 +1,27 @@
-/** Whether the locks of a volume group are those that lvmlockd gets from this cluster. Pure. */
+/** Checks that a shared volume group uses this cluster's DLM for its locks. */
 import type { Finding, Wanted } from '../wanted.ts';
 
 /** A volume group as vgs shows it. */
 export interface VolumeGroup {
   readonly name: string;
-  /** `dlm`, `sanlock`; empty for a group of one host. */
+  /** `dlm` or `sanlock`; empty for a local volume group. */
   readonly lockType: string;
   /** With `dlm`: a version and the name of the cluster, `1.0.0:vm`. */
   readonly lockArgs: string;
 }
 
-/** LVM asks both for the new locks, and refuses while a volume is in use. */
-const CONDITION = 'with picket and lvmlockd running, and its volumes active nowhere';
+/** LVM needs both daemons to create the new locks, and refuses while a volume is active. */
+const CONDITION = 'while picket and lvmlockd are running and its volumes are inactive on all nodes';
 
-/** `told`: by `vgs --noheadings -o vg_name,vg_lock_type,vg_lock_args`. */
-export function readGroups(told: string): readonly VolumeGroup[] {
-  return told.split('\n').flatMap((line) => {
+/** Parses the output of `vgs --noheadings -o vg_name,vg_lock_type,vg_lock_args`. */
+export function readGroups(output: string): readonly VolumeGroup[] {
+  return output.split('\n').flatMap((line) => {
     const [name = '', lockType = '', lockArgs = ''] = line.trim().split(/\s+/);
     return name === '' ? [] : [{ name, lockType, lockArgs }];
   });
 }
 
-/** `cluster`: the name of this one. */
+/** `cluster` is the name of this cluster. */
 export function lockFindings(
   wanted: Wanted,
   { name, lockType, lockArgs }: VolumeGroup,
@@ -30,11 +30,12 @@ export function lockFindings(
   const found = (message: string, hint: string): readonly Finding[] => [
     { wanted, severity: 'error', message, hint: `${hint}, ${CONDITION}` },
   ];
-  // The first start gives it some.
+  // The first start enables locking.
   if (lockType === '' || lockType === 'none') return [];
   const change = `vgchange --lock-type none --lock-opt force ${name} && vgchange --lock-type dlm ${name}`;
-  if (lockType !== 'dlm') return found(`volume group "${name}" has locks of ${lockType}, not of DLM`, change);
+  if (lockType !== 'dlm')
+    return found(`volume group "${name}" uses ${lockType} locking instead of DLM`, change);
   const owner = lockArgs.split(':')[1] ?? cluster;
   if (owner === cluster) return [];
-  return found(`volume group "${name}" belongs to the cluster "${owner}", not to "${cluster}"`, change);
+  return found(`volume group "${name}" belongs to cluster "${owner}", not "${cluster}"`, change);
 }

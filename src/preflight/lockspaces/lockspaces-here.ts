@@ -1,6 +1,6 @@
 /**
- * Looks whether this host can use what several nodes use under locks: GFS2, and volume groups of lvmlockd. Nothing here asks for a lock,
- * which might never come.
+ * Checks whether this host can use GFS2 file systems and lvmlockd volume groups. No check takes a lock, because that
+ * could block indefinitely.
  */
 
 import { countJournals, readSuperblock, whyNotOurs } from '#src/agents/mapped/gfs2.ts';
@@ -16,8 +16,8 @@ import {
 import type { Finding, Wanted } from '#src/preflight/wanted.ts';
 import type { Gfs2Use } from './use.ts';
 
-/** Most file systems that are looked at: each costs programs of its own. */
-const MOST = 20;
+/** Maximum number of file systems to check, because each one requires its own processes. */
+const MAX_FILE_SYSTEMS = 20;
 
 interface UsedGfs2 {
   readonly wanted: Wanted;
@@ -34,10 +34,9 @@ type States = ReadonlyMap<string, UnitProperties>;
 const LEADERS = ['dlm', 'corosync'];
 const LVMLOCKD = 'lvmlockd.service';
 
-/** Names of the units that matter. */
 const LOCK_UNITS: readonly string[] = [...LEADERS.map(unitOf), LVMLOCKD];
 
-/** Findings about the wanted lockspaces; groups-here.ts has those about the volume groups themselves. Never rejects. */
+/** Checks the required lockspaces. things-here.ts checks the volume groups themselves. Never rejects. */
 export async function lockspaceFindings(
   ports: AskPorts,
   all: readonly Wanted[],
@@ -54,7 +53,7 @@ export async function lockspaceFindings(
     unitStates(ports, LOCK_UNITS),
     group && askAsRoot(ports, 'lvmconfig', ['--type', 'full', 'global/use_lvmlockd']),
     missingTools(ports, mounted),
-    ...mounted.slice(0, MOST).map((one) => lookAtGfs2(ports, one)),
+    ...mounted.slice(0, MAX_FILE_SYSTEMS).map((one) => checkGfs2(ports, one)),
   ]);
   return [
     ...(states === undefined ? [] : leaderFindings(first, states)),
@@ -69,60 +68,64 @@ async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Prom
   const seen = await lookAtPaths(ports, ['tunegfs2']);
   if (seen.get('tunegfs2')?.is !== 'missing') return [];
   return [
-    { wanted: first.wanted, message: 'this host has no gfs2-utils', hint: 'apt-get install gfs2-utils' },
+    {
+      wanted: first.wanted,
+      message: 'gfs2-utils is not installed on this host',
+      hint: 'apt-get install gfs2-utils',
+    },
   ];
 }
 
-async function lookAtGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Finding[]> {
+async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Finding[]> {
   const { device } = used.use;
-  const told = await tellAsRoot(ports, 'tunegfs2', ['-l', device]);
-  if (told === undefined) return [];
-  if (told.code !== 0) return emptyFindings(used, told.stderr);
-  // gfs2_edit opens the device for writing, which no Secondary of DRBD should see: tunegfs2 could not read one.
+  const output = await tellAsRoot(ports, 'tunegfs2', ['-l', device]);
+  if (output === undefined) return [];
+  if (output.code !== 0) return emptyFindings(used, output.stderr);
+  // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. tunegfs2 would have failed on one.
   const journals = await askAsRoot(ports, 'gfs2_edit', ['-p', 'journals', device]);
-  return [...tableFindings(used, told.stdout), ...journalFindings(used, journals ?? '')];
+  return [...tableFindings(used, output.stdout), ...journalFindings(used, journals ?? '')];
 }
 
-// Whether the nodes of this cluster can mount a GFS2, by what the tools of gfs2-utils say of its device.
+// The following checks use the output of gfs2-utils to determine whether this cluster's nodes can mount a device.
 
-/** `told`: by `tunegfs2 -l`. */
-function tableFindings({ wanted, use, cluster }: UsedGfs2, told: string): readonly Finding[] {
+/** Checks the output of `tunegfs2 -l`. */
+function tableFindings({ wanted, use, cluster }: UsedGfs2, output: string): readonly Finding[] {
   const { name, device, options } = use;
   const resource = { type: 'gfs2', name, attributes: { device, options } };
-  const message = whyNotOurs({ resource, clusterName: cluster }, readSuperblock(told));
+  const message = whyNotOurs({ resource, clusterName: cluster }, readSuperblock(output));
   return message === undefined ? [] : [{ wanted, severity: 'error', message }];
 }
 
-/** `told`: by `gfs2_edit -p journals`. Each GFS2 has a journal: without any it was not read. */
-function journalFindings({ wanted, use }: UsedGfs2, told: string): readonly Finding[] {
+/** Checks the output of `gfs2_edit -p journals`. GFS2 always has a journal, so a count of 0 means a failed read. */
+function journalFindings({ wanted, use }: UsedGfs2, output: string): readonly Finding[] {
   const { device, mountpoint, nodes } = use;
-  const count = countJournals(told);
+  const count = countJournals(output);
   if (count === 0 || count >= nodes) return [];
   const journals = `${count} journal${count === 1 ? '' : 's'}`;
   return [
     {
       wanted,
-      message: `the GFS2 on ${device} has ${journals}, but ${nodes} nodes may mount it, each with its own`,
+      message: `the GFS2 file system on ${device} has ${journals}, but ${nodes} nodes may mount it and each needs its own`,
       hint: `gfs2_jadd -j ${nodes - count} ${mountpoint}, on a node that has it mounted`,
     },
   ];
 }
 
-/** `words`: of a tunegfs2 that failed. Nothing is said of a device that is not there, or can't be read. */
-function emptyFindings({ wanted, use, cluster }: UsedGfs2, words: string): readonly Finding[] {
-  if (!words.includes('does not contain a GFS')) return [];
+/** Checks the error output of tunegfs2. A missing or unreadable device is not reported here. */
+function emptyFindings({ wanted, use, cluster }: UsedGfs2, stderr: string): readonly Finding[] {
+  if (!stderr.includes('does not contain a GFS')) return [];
   const { name, device, nodes } = use;
   const table = `${cluster}:${name.replaceAll(/[^A-Za-z0-9_-]/g, '-').slice(0, LONGEST_NAME)}`;
   return [
     {
       wanted,
-      message: `there is no GFS2 on ${device}`,
-      hint: `mkfs.gfs2 -p lock_dlm -t ${table} -j ${nodes} ${device}, which destroys what is there`,
+      message: `${device} does not contain a GFS2 file system`,
+      hint: `mkfs.gfs2 -p lock_dlm -t ${table} -j ${nodes} ${device}, which destroys all data on the device`,
     },
   ];
 }
 
-// Who leads the kernel's lock manager beside Picket, and whether LVM asks it for locks.
+// The following checks detect other daemons that control DLM, and verify that LVM uses it.
 
 function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
   const found = LEADERS.filter((name) => {
@@ -131,34 +134,36 @@ function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
   });
   if (found.length === 0) return [];
   const why = found.includes('dlm')
-    ? "the kernel's lock manager is left to dlm_controld, and Picket can't lead it"
-    : 'what stands on it may lead the lock manager, too';
+    ? "dlm_controld controls the kernel's lock manager, so Picket cannot"
+    : 'software that uses it may also try to control the lock manager';
   return [
     {
       wanted,
       message: `this host starts ${found.map(unitOf).join(' and ')}: ${why}`,
-      ...systemctl(['disable', ...found], ', then a reboot of each node'),
+      ...systemctl(['disable', ...found], ', then reboot each node'),
     },
   ];
 }
 
-/** The resource starts lvmlockd itself, if it can be started. */
+/** The resource starts lvmlockd itself, so the unit only has to be startable. */
 function lvmlockdFindings(wanted: Wanted, states: States): readonly Finding[] {
   const state = states.get(LVMLOCKD);
   const load = state?.['LoadState'];
   if (load === 'not-found')
-    return [{ wanted, message: 'this host has no lvmlockd', hint: 'apt-get install lvm2-lockd' }];
+    return [
+      { wanted, message: 'lvmlockd is not installed on this host', hint: 'apt-get install lvm2-lockd' },
+    ];
   if (load !== 'masked') return [];
   return [{ wanted, message: `${LVMLOCKD} is masked on this host`, ...systemctl(['unmask', 'lvmlockd']) }];
 }
 
-/** `told`: by `lvmconfig --type full global/use_lvmlockd`. */
-function settingFindings(wanted: Wanted, told: string): readonly Finding[] {
-  if (!/^\s*use_lvmlockd=0/m.test(told)) return [];
+/** Checks the output of `lvmconfig --type full global/use_lvmlockd`. */
+function settingFindings(wanted: Wanted, output: string): readonly Finding[] {
+  if (!/^\s*use_lvmlockd=0/m.test(output)) return [];
   return [
     {
       wanted,
-      message: 'LVM of this host does not ask lvmlockd for locks (use_lvmlockd is 0)',
+      message: 'LVM on this host does not use lvmlockd (use_lvmlockd is 0)',
       hint: "echo 'global/use_lvmlockd = 1' >> /etc/lvm/lvmlocal.conf",
     },
   ];

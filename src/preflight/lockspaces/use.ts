@@ -1,4 +1,4 @@
-/** What cluster.xml wants of storage that several nodes use under locks of the kernel's lock manager. Pure. */
+/** How cluster.xml uses shared storage that depends on the kernel's lock manager. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { TABLES } from '#src/agents/existing-types.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
@@ -7,25 +7,23 @@ import { startOrder } from '#src/config/order.ts';
 import { mayRunOn } from '../may-run.ts';
 
 export interface LockspaceUse {
-  /** Name of the cluster, which stands in the lock table. */
+  /** The cluster name, which is part of the lock table. */
   readonly cluster: string;
-  /** Volume group of lvmlockd; absent for a file system. */
+  /** The lvmlockd volume group; absent for a file system. */
   readonly group?: string;
   readonly gfs2?: Gfs2Use;
 }
 
 export interface Gfs2Use {
   readonly name: string;
-  /** Path of the device. */
   readonly device: string;
   readonly mountpoint: string;
-  /** Options of the mount. */
   readonly options: string;
   /** How many nodes may mount it. */
   readonly nodes: number;
 }
 
-/** The uses by the resource's id: several services may have one file system. */
+/** Returns the uses by resource ID, because several services may share a file system. */
 export function lockspaceUses(
   config: ClusterConfig,
   agents: AgentRegistry,
