@@ -131,7 +131,9 @@ export class Agreement {
     return Math.max(this.#highestSeen, this.#promised?.number ?? 0);
   }
 
-  /** Abandons the active view and returns true if one of its members is in a newer view that was never promised here. */
+  /**
+   * Abandons the active view and returns true if one of its members is in a newer view that was never promised here.
+   */
   heard({ sender, incarnation, view: theirs, highestEpoch }: Heartbeat): boolean {
     this.sawEpoch(highestEpoch);
     const view = this.activeView;

@@ -11,8 +11,8 @@ import type { NodeId } from './types.ts';
 export interface Echoing {
   echoes(link: number, now: Millis): readonly Echo[];
   /**
-   * Milliseconds since the arrival of the last heartbeat from that boot that this daemon has echoed or is about to echo.
-   * The result is capped at this daemon's uptime, because any echo from a previous daemon is older.
+   * Milliseconds since the arrival of the last heartbeat from that boot that this daemon has echoed or is about to
+   * echo. The result is capped at this daemon's uptime, because any echo from a previous daemon is older.
    */
   silence(peer: NodeId, boot: string): Millis;
 }

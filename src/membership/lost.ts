@@ -10,7 +10,8 @@ export interface LostInput {
   readonly ledger: Ledger;
   /**
    * Set for the first view after startup. Stored evidence about missing nodes is not trusted, because they may have
-   * continued without this node. Every configured node that is neither present nor confirmed down is treated as missing.
+   * continued without this node. Every configured node that is neither present nor confirmed down is treated as
+   * missing.
    */
   readonly startUp:
     | { readonly configured: readonly NodeId[]; readonly confirmedDown: readonly NodeId[] }

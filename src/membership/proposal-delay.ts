@@ -2,12 +2,12 @@
  * Delays a proposal that this node is otherwise entitled to make. With partial connectivity, nodes could replace each
  * other's views indefinitely. A view that forms too early also marks nodes as lost that are about to join.
  *
- * | a proposal waits while                       | reason                                         | limit                   |
- * | -------------------------------------------- | ---------------------------------------------- | ----------------------- |
- * | another node's proposal has been promised    | a higher epoch would abort that proposal       | a deadtime, up to 4     |
- * | another node has just formed a view          | two disconnected nodes would alternate         | a keepalive to deadtime |
- * | its members changed in the last keepalive    | the rest of the same partition is about to join | a keepalive            |
- * | a live peer cannot participate yet           | a view without the peer would mark it as lost  | a deadtime per peer     |
+ * | a proposal waits while                 | reason                               | limit                     |
+ * | -------------------------------------- | ------------------------------------ | ------------------------- |
+ * | another node's proposal is promised    | a higher epoch would abort it        | a deadtime, up to 4 times |
+ * | another node has just formed a view    | disconnected nodes would alternate   | a keepalive to a deadtime |
+ * | its members changed within a keepalive | the rest of a partition will follow  | a keepalive               |
+ * | a live peer cannot participate yet     | the view would mark the peer as lost | a deadtime per peer       |
  */
 import type { Millis, Random } from '#src/host/ports.ts';
 import { includesMember } from './epoch.ts';

@@ -1,4 +1,6 @@
-/** Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts. */
+/**
+ * Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts.
+ */
 import type { Cancel, Clock, Log, Millis, Random } from '#src/host/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';

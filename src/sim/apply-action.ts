@@ -94,7 +94,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'crash':
       return crash(world, what);
     case 'by-hand':
-      return migrateManually(world, what);
+      return applyManualMigration(world, what);
     case 'manual-start':
       return (
         world.host(what.node).powered && world.services.startManually(what.service, what.node, what.resource)
@@ -209,7 +209,7 @@ function crash(world: World, { service, resource }: Of<'crash'>): boolean {
 }
 
 /** Migrates a guest without Picket, if both hosts are running and can reach each other. */
-function migrateManually(world: World, { service, target }: Of<'by-hand'>): boolean {
+function applyManualMigration(world: World, { service, target }: Of<'by-hand'>): boolean {
   const config = world.config.services.find(({ id }) => id === service);
   const isGuest = config !== undefined && startOrder(config).every(({ type }) => type === 'simguest');
   const [from] = world.where(service);

@@ -1,6 +1,6 @@
 /**
- * The state of a simulated DRBD device, and the rules of DRBD 8.4 that depend on its metadata: the state in which a copy
- * attaches (drbd_adm_attach), and the outcome of a connection attempt (drbd_sync_handshake).
+ * The state of a simulated DRBD device, and the rules of DRBD 8.4 that depend on its metadata: the state in which a
+ * copy attaches (drbd_adm_attach), and the outcome of a connection attempt (drbd_sync_handshake).
  */
 import type { Millis } from '#src/host/ports.ts';
 
@@ -18,7 +18,10 @@ export interface Side {
   standAlone: boolean;
   /** Set by `connect --discard-my-data`, for one connection attempt. */
   discardMine: boolean;
-  /** Metadata: the peer is Outdated or Inconsistent. Such a copy attaches as UpToDate and is promoted without the handler. */
+  /**
+   * Metadata: the peer is Outdated or Inconsistent. Such a copy attaches as UpToDate and is promoted without the
+   * handler.
+   */
   peerOutdated: boolean;
   /** Metadata: the copy has started a new data generation since the last connection. */
   diverged: boolean;
@@ -120,7 +123,9 @@ export function isSplit({ sides }: Device): boolean {
   return sides.every(({ diverged, disk }) => diverged && disk !== 'Inconsistent');
 }
 
-/** The copy that a new connection overwrites; undefined if the copies are equal. `refused`: DRBD drops the connection. */
+/**
+ * The copy that a new connection overwrites; undefined if the copies are equal. `refused`: DRBD drops the connection.
+ */
 export function syncTarget(device: Device): Side | 'refused' | undefined {
   const { sides } = device;
   const incomplete = sides.find(({ disk }) => disk === 'Inconsistent');

@@ -19,7 +19,9 @@ export function useData(world: World, node: number, resource: string): boolean {
   return !device.connected;
 }
 
-/** Resolves each split brain that the node's status reports, with the commands that it proposes. True if there was one. */
+/**
+ * Resolves each split brain that the node's status reports, with the commands that it proposes. True if there was one.
+ */
 export function resolveSplitBrains(world: World, node: number): boolean {
   const { daemon, still } = world.host(node);
   const split = world.drbd.devices.filter(

@@ -18,7 +18,10 @@ import type { Dice } from './random.ts';
 
 export const MOUNT_PROGRAM = 'sim_mount';
 
-/** From 6.19 on, a withdrawn GFS2 leaves its lockspace with a dirty journal, and the kernel can be asked to replay such a journal. */
+/**
+ * From 6.19 on, a withdrawn GFS2 leaves its lockspace with a dirty journal, and the kernel can be asked to replay such
+ * a journal.
+ */
 export type KernelVersion = '6.1' | '6.19';
 
 export interface LockWorld {
@@ -33,7 +36,10 @@ export interface LockWorld {
   unmount(node: number, name: string, done: () => void): void;
   /** The file system that `service` has mounted there withdraws. */
   withdraw(node: number, service: string): void;
-  /** Takes effect at the next boot, or immediately if the node has mounted nothing yet. Returns whether the version differs. */
+  /**
+   * Takes effect at the next boot, or immediately if the node has mounted nothing yet. Returns whether the version
+   * differs.
+   */
   install(node: number, version: KernelVersion): boolean;
   powerLost(node: number): void;
   /** Describes a file system that is still blocked after everything has been repaired, if any. */

@@ -30,7 +30,9 @@ export interface Powered {
 export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => void) => void;
 
 export interface PowerWorld {
-  /** Sets a device's mode and returns true if it changed. `late` is the delay for `late` or the outage for `restarts`. */
+  /**
+   * Sets a device's mode and returns true if it changed. `late` is the delay for `late` or the outage for `restarts`.
+   */
   setMode(node: number, mode: DeviceMode, late?: Millis): boolean;
   /** Delay between the device's answer and its switch; 0 unless it is `late`. */
   lateness(node: number): Millis;

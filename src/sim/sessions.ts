@@ -1,6 +1,7 @@
 /**
- * Simulated sessions, which deliver ordered frames between two daemons over one link. As with TCP, frames wait while the
- * link is cut, and both ends give up after BREAK_MS. Killing a daemon closes its connections, but a power loss does not.
+ * Simulated sessions, which deliver ordered frames between two daemons over one link. As with TCP, frames wait while
+ * the link is cut, and both ends give up after BREAK_MS. Killing a daemon closes its connections, but a power loss does
+ * not.
  */
 import { type Address, type Connection, HostError, type Psk, type Sessions } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';

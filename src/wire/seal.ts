@@ -1,5 +1,6 @@
 /**
- * Encrypts and authenticates datagrams with AES-256-GCM, so that they cannot be read, forged or altered without the key.
+ * Encrypts and authenticates datagrams with AES-256-GCM, so that they cannot be read, forged or altered without the
+ * key.
  *
  *     0  'P' 'K'   1 byte each
  *     2  1         format

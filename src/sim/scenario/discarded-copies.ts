@@ -1,6 +1,7 @@
 /**
- * A prelude for some random scenarios with DRBD: an operator discards the newer copy, and its node returns. Random faults
- * rarely produce this sequence, so it runs first, and the scenario's other faults then hit the resulting split brain.
+ * A prelude for some random scenarios with DRBD: an operator discards the newer copy, and its node returns. Random
+ * faults rarely produce this sequence, so it runs first, and the scenario's other faults then hit the resulting split
+ * brain.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned, Simulation } from '#src/sim/action.ts';

@@ -1,6 +1,6 @@
 /**
- * Adds a cluster file system and dependent services to some random clusters. With two nodes, it may be on a dual-primary
- * DRBD device. Seeds below FIRST are excluded, because tests and tools have recorded their results.
+ * Adds a cluster file system and dependent services to some random clusters. With two nodes, it may be on a
+ * dual-primary DRBD device. Seeds below FIRST are excluded, because tests and tools have recorded their results.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';

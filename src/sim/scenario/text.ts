@@ -1,6 +1,6 @@
 /**
- * Parses and prints scenario files, which contain actions, checks and the expected log. A failing seed is printed in the
- * same readable format. See test/scenarios/README.md.
+ * Parses and prints scenario files, which contain actions, checks and the expected log. A failing seed is printed in
+ * the same readable format. See test/scenarios/README.md.
  */
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
