@@ -1,9 +1,9 @@
 /**
- * Holds the output of a command in files without a name.
+ * Captures the output of a command in unlinked files.
  *
- * A file, not a pipe: a daemon that the command leaves behind inherits the stream, and a pipe would stay open for the
- * daemon's whole life. The file is in memory and is handled synchronously, so that a hung disk, or a thread pool full
- * of calls to it, cannot delay a fence agent. While anybody has it, it is kept small (output-keeper.ts).
+ * Files are used instead of pipes because a daemon that the command leaves behind inherits the stream, and would keep a
+ * pipe open for its whole life. The files are in memory and are accessed synchronously, so that a hung disk or a blocked
+ * thread pool cannot delay a fence agent. output-keeper.ts keeps them small while any process has them open.
  */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';
@@ -13,30 +13,30 @@ import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 
 export interface Capture {
   readonly fd: number;
-  /** The text that was written, at most OUTPUT_LIMIT bytes of it: the beginning and the end. */
+  /** Returns the output. Beyond OUTPUT_LIMIT bytes, only the beginning and the end are kept. */
   text(): string;
 }
 
 export interface Output {
   readonly stdout: Capture;
   readonly stderr: Capture;
-  /** To be called when a command begins to write there. */
+  /** Call when the command starts. */
   begin(): void;
-  /** To be called when that is over, or none has begun. */
+  /** Call when the command has finished or failed to start. */
   close(): void;
 }
 
 const keeper = createOutputKeeper(10_000);
 
-/** Opens the two files of a command. Throws the system's error when none can be made (no space, no descriptors). */
+/** Opens both files for a command. Throws the system error if there is no space or no free descriptor. */
 export function openOutput(): Output {
-  const folder = captureFolder();
+  const directory = captureDirectory();
   const files: OutputFile[] = [];
   const close = (): void => {
     for (const file of files) keeper.release(file);
   };
   const capture = (): Capture => {
-    const file = openFile(folder);
+    const file = openFile(directory);
     files.push(file);
     keeper.reserve(file);
     return { fd: file.fd, text: () => readText(file.fd) };
@@ -52,10 +52,10 @@ export function openOutput(): Output {
   }
 }
 
-function openFile(folder: string): OutputFile {
+function openFile(directory: string): OutputFile {
   const name = `picket-${randomBytes(9).toString('hex')}`;
-  const path = `${folder}/${name}`;
-  // O_APPEND: after a cut the writer goes on at the new end instead of leaving a hole.
+  const path = `${directory}/${name}`;
+  // With O_APPEND, the writer continues at the new end after a truncation instead of leaving a hole.
   const fd = openSync(
     path,
     constants.O_RDWR | constants.O_CREAT | constants.O_EXCL | constants.O_APPEND,
@@ -80,7 +80,7 @@ function readPart(fd: number, from: number, length: number): string {
   return buffer.toString('utf8', 0, count);
 }
 
-function captureFolder(): string {
+function captureDirectory(): string {
   try {
     accessSync('/dev/shm', constants.W_OK);
     return '/dev/shm';

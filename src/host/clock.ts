@@ -1,7 +1,7 @@
-/** The real Clock: the kernel's monotonic clock for deciding, the wall clock for showing. */
+/** The real Clock: the kernel's monotonic clock for decisions, and the wall clock for display. */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 
-/** Longest delay of one timer: longer ones overflow its 32 bits and would fire at once. */
+/** The maximum delay of one timer. A longer delay overflows 32 bits and fires immediately. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** A clock that keeps the process running while a timer is armed. Time spent in suspend does not count. */
@@ -21,7 +21,7 @@ function after(delay: Millis, fn: () => void): Cancel {
     timer = setTimeout(wake, Math.min(Math.ceil(Math.max(0, left)), LONGEST_TIMER_MS));
   };
   const wake = (): void => {
-    // A timer may fire up to a millisecond early, and long delays come in pieces.
+    // A timer may fire up to a millisecond early, and long delays are split across several timers.
     if (performance.now() < due) arm();
     else fn();
   };

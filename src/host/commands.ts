@@ -1,4 +1,4 @@
-/** The real Commands: programs in their own process group, bounded in time and output, whatever they leave behind. */
+/** The real Commands. Each program runs in its own process group, with limits on time and output. */
 
 import { createConnection } from 'node:net';
 import { type Output, openOutput } from './capture.ts';
@@ -20,18 +20,18 @@ import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } 
 import { spawnTurn } from './spawn-turns.ts';
 
 const KILL_GRACE_MS = 2_000;
-/** Time from KILL until a group that even the kernel cannot end (a hung disk) is given up. */
+/** How long to wait after SIGKILL before abandoning a group that cannot be killed, for example on a hung disk. */
 const KILL_WAIT_MS = 2_000;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-type Cut = 'timed-out' | 'cancelled';
+type Interruption = 'timed-out' | 'cancelled';
 
-interface Begun {
+interface Running {
   readonly child: Spawned;
   readonly output: Output;
 }
 
-/** Its input is a pipe that the daemon holds: when the daemon dies, `read` returns, and the whole group is killed. */
+/** The script's input is a pipe held by the daemon. When the daemon dies, `read` returns and the group is killed. */
 const SCRIPT = `
 exec 3<&0 0</dev/null
 "$0" "$@" 3<&- & program=$!
@@ -42,8 +42,8 @@ kill -s KILL $guard
 exit $code`;
 
 /**
- * A process that leaves its group (setsid) escapes the killing, and a group that hangs in the kernel is given up
- * 4 s after the timeout; the outcome is `timed-out` or `cancelled` all the same.
+ * A process that leaves its group (setsid) is not killed, and a group that hangs in the kernel is abandoned 4 s after
+ * the timeout. The outcome is still `timed-out` or `cancelled`.
  */
 export function createCommands(): Commands {
   return { run, launch, follow, dial, alive: processAlive, groupAlive, signalGroup };
@@ -52,13 +52,13 @@ export function createCommands(): Commands {
 async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
   await spawnTurn();
   if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
-  let begun: Begun;
+  let running: Running;
   try {
-    begun = await spawnFor({ ...command, ...launched(command) });
+    running = await spawnFor({ ...command, ...launched(command) });
   } catch (error) {
     return failedToStart(hostError(error, `start ${command.file}`));
   }
-  const { child, output } = begun;
+  const { child, output } = running;
   output.begin();
   try {
     const end = await awaitEnd(child, command, cancel);
@@ -79,7 +79,7 @@ function failedToStart(error: HostError): CommandOutcome {
   };
 }
 
-async function spawnFor(command: Command): Promise<Begun> {
+async function spawnFor(command: Command): Promise<Running> {
   const output = openOutput();
   try {
     const streams = { stdout: output.stdout.fd, stderr: output.stderr.fd };
@@ -90,26 +90,26 @@ async function spawnFor(command: Command): Promise<Begun> {
   }
 }
 
-/** Waits for the end of the leader, or ends the group. */
+/** Waits for the leader to exit. Terminates the group on timeout or cancellation. */
 async function awaitEnd(
   child: Spawned,
   command: Command,
   cancel: AbortSignal | undefined,
-): Promise<Exit | { readonly kind: Cut }> {
-  const cut = Promise.withResolvers<Cut>();
-  const cancelled = (): void => cut.resolve('cancelled');
+): Promise<Exit | { readonly kind: Interruption }> {
+  const interruption = Promise.withResolvers<Interruption>();
+  const cancelled = (): void => interruption.resolve('cancelled');
   const deadline = setTimeout(
-    () => cut.resolve('timed-out'),
+    () => interruption.resolve('timed-out'),
     Math.min(Math.max(0, command.timeout), LONGEST_TIMER_MS),
   );
   cancel?.addEventListener('abort', cancelled);
-  // `cancel` may have been aborted while the program was being started: that event has passed.
+  // If `cancel` was aborted while the program was starting, its event has already fired.
   if (cancel?.aborted === true) cancelled();
   try {
     command.started?.(child.process);
-    const end = await Promise.race([child.exit, cut.promise]);
+    const end = await Promise.race([child.exit, interruption.promise]);
     if (typeof end !== 'string') return end;
-    await endGroup(child.process);
+    await terminateGroup(child.process);
     return { kind: end };
   } finally {
     clearTimeout(deadline);
@@ -117,7 +117,7 @@ async function awaitEnd(
   }
 }
 
-async function endGroup(group: ProcessId): Promise<void> {
+async function terminateGroup(group: ProcessId): Promise<void> {
   signalGroup(group, 'SIGTERM');
   if (await groupGone(group, KILL_GRACE_MS)) return;
   signalGroup(group, 'SIGKILL');
@@ -133,35 +133,35 @@ async function groupGone(group: ProcessId, within: Millis): Promise<boolean> {
   return true;
 }
 
-/** Talks with services of this host at their sockets, for Commands. */
-function dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream {
-  let over = false;
+/** Connects to the Unix socket of a local service. */
+function dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream {
+  let finished = false;
   const socket = createConnection(path);
   const finish = (how: string): void => {
-    if (over) return;
-    over = true;
+    if (finished) return;
+    finished = true;
     socket.destroy();
     ended(how);
   };
   socket.on('data', (bytes) => {
-    if (!over) hear(bytes);
+    if (!finished) receive(bytes);
   });
-  socket.on('error', (error) => finish(hostError(error, `talk with ${path}`).message));
-  socket.on('close', () => finish('it closed the connection'));
+  socket.on('error', (error) => finish(hostError(error, `communicate with ${path}`).message));
+  socket.on('close', () => finish('the service closed the connection'));
   return {
     send(bytes) {
-      if (!over) socket.write(bytes);
+      if (!finished) socket.write(bytes);
     },
     end() {
-      over = true;
+      finished = true;
       socket.destroy();
     },
   };
 }
 
-/** Runs programs that report line by line without an end, for Commands: never longer than this daemon lives. */
+/** Runs a long-lived program that reports line by line. The program never outlives this daemon. */
 function follow(...[program, line, ended]: Parameters<Commands['follow']>): Cancel {
-  let over = false;
+  let finished = false;
   let stop: () => void = () => {};
 
   async function run(): Promise<Parameters<typeof ended>> {
@@ -173,19 +173,19 @@ function follow(...[program, line, ended]: Parameters<Commands['follow']>): Canc
         args: ['-c', SCRIPT, program.file, ...program.args],
         env: program.env,
         input: { open: true },
-        stdout: { lines: (text) => void (over || line(text)) },
+        stdout: { lines: (text) => void (finished || line(text)) },
         stderr: output.stderr.fd,
       });
       stop = () => {
         signalGroup(child.process, 'SIGKILL');
         child.closeInput();
       };
-      if (over) stop();
+      if (finished) stop();
       const exit = await child.exit;
       child.closeInput();
-      const words = output.stderr.text().trim().split('\n').at(-1) ?? '';
-      const how = words === '' ? describeExit(exit) : `${describeExit(exit)}: ${words}`;
-      return exit.kind === 'exited' && exit.code === 0 ? [how, words] : [how];
+      const lastError = output.stderr.text().trim().split('\n').at(-1) ?? '';
+      const how = lastError === '' ? describeExit(exit) : `${describeExit(exit)}: ${lastError}`;
+      return exit.kind === 'exited' && exit.code === 0 ? [how, lastError] : [how];
     } finally {
       output.close();
     }
@@ -194,10 +194,10 @@ function follow(...[program, line, ended]: Parameters<Commands['follow']>): Canc
   void run()
     .catch((error: unknown): Parameters<typeof ended> => [hostError(error, `start ${program.file}`).message])
     .then(([how, warning]) => {
-      if (!over) ended(how, warning);
+      if (!finished) ended(how, warning);
     });
   return () => {
-    over = true;
+    finished = true;
     stop();
   };
 }

@@ -1,11 +1,11 @@
-/** An established session, as the port Connection: frames over a TLS socket whose handshake is done. */
+/** Implements the Connection port: frames over a TLS socket that has completed its handshake. */
 import type { TLSSocket } from 'node:tls';
 import { errorCode, hostError } from './host-error.ts';
 import { type Address, type Connection, FRAME_LIMIT } from './ports.ts';
 
-/** Most bytes that may wait to be sent: a peer with more of them reads nothing any more. */
+/** The send buffer limit. A peer with a larger backlog has stopped reading. */
 export const SEND_LIMIT = 64 * 1024 * 1024;
-/** Time after a close in which queued frames may still leave. */
+/** How long queued frames may still be sent after a close. */
 const FLUSH_MS = 2_000;
 const KEEP_ALIVE_MS = 10_000;
 
@@ -13,23 +13,23 @@ const PREFIX_BYTES = 4;
 
 interface FrameReader {
   /**
-   * Takes the next piece of the stream; returns the frames it completes, in order. `too-long` when a length is over
-   * FRAME_LIMIT: the stream is beyond repair and the reader must not be used again.
+   * Consumes the next chunk of the stream and returns the completed frames in order. Returns `too-long` if a length
+   * exceeds FRAME_LIMIT. The stream is then unrecoverable, and the reader must not be used again.
    */
   push(piece: Uint8Array): readonly Uint8Array[] | 'too-long';
 }
 
-/** Nothing is read before `onFrame`, so a peer cannot fill the memory while nobody listens. */
+/** Nothing is read before `onFrame` is called, so a peer cannot exhaust memory while there is no receiver. */
 export function createConnection(socket: TLSSocket, remote: Address): Connection {
   let reason: string | undefined;
-  let tell: ((reason: string) => void) | undefined;
+  let onClosed: ((reason: string) => void) | undefined;
   let listening = false;
 
   const end = (why: string): void => {
     if (reason !== undefined) return;
     reason = why;
-    // Later, so that a caller is never called back from within its own send or close.
-    queueMicrotask(() => tell?.(why));
+    // Defer the callback, so that a caller is never reentered from its own send or close.
+    queueMicrotask(() => onClosed?.(why));
   };
   const abort = (why: string): void => {
     end(why);
@@ -39,7 +39,7 @@ export function createConnection(socket: TLSSocket, remote: Address): Connection
   socket.setNoDelay(true);
   socket.setKeepAlive(true, KEEP_ALIVE_MS);
   socket.on('error', (error) => abort(describe(error)));
-  socket.on('end', () => abort('the other side closed the connection'));
+  socket.on('end', () => abort('the peer closed the connection'));
   socket.on('close', () => end('the connection was closed'));
 
   return {
@@ -47,9 +47,9 @@ export function createConnection(socket: TLSSocket, remote: Address): Connection
     send: (frame) => {
       if (reason !== undefined) return;
       if (frame.byteLength > FRAME_LIMIT) {
-        abort(`a frame of ${frame.byteLength} bytes is over the limit of ${FRAME_LIMIT}`);
+        abort(`a frame of ${frame.byteLength} bytes exceeds the limit of ${FRAME_LIMIT}`);
       } else if (socket.writableLength + frame.byteLength > SEND_LIMIT) {
-        abort(`the other side reads nothing: over ${SEND_LIMIT} bytes wait to be sent`);
+        abort(`the peer is not reading: more than ${SEND_LIMIT} bytes are queued`);
       } else {
         socket.write(encodeFrame(frame));
       }
@@ -62,22 +62,22 @@ export function createConnection(socket: TLSSocket, remote: Address): Connection
         if (reason !== undefined) return;
         const frames = reader.push(piece);
         if (frames === 'too-long')
-          return abort(`the other side sent a frame over the limit of ${FRAME_LIMIT} bytes`);
+          return abort(`the peer sent a frame that exceeds the limit of ${FRAME_LIMIT} bytes`);
         for (const frame of frames) {
-          if (reason === undefined) receive(frame); // a receiver may close
+          if (reason === undefined) receive(frame); // The receiver may have closed the connection.
         }
       });
     },
     onClose: (closed) => {
-      tell = closed;
+      onClosed = closed;
       const why = reason;
       if (why !== undefined) queueMicrotask(() => closed(why));
     },
     close: () => {
       if (reason !== undefined) return;
-      end('closed on this side');
+      end('closed locally');
       socket.end();
-      socket.resume(); // unread data would keep the end from being seen
+      socket.resume(); // Unread data would delay the end event.
       const timer = setTimeout(() => socket.destroy(), FLUSH_MS);
       socket.once('close', () => clearTimeout(timer));
     },
@@ -86,13 +86,13 @@ export function createConnection(socket: TLSSocket, remote: Address): Connection
 
 function describe(error: Error): string {
   return errorCode(error) === 'ECONNRESET'
-    ? 'the other side reset the connection'
-    : hostError(error, 'go on with the connection').message;
+    ? 'the peer reset the connection'
+    : hostError(error, 'use the connection').message;
 }
 
-// Cuts a byte stream into frames: four big-endian bytes of length, then the content. Holds at most one frame.
+// Framing: a four-byte big-endian length, then the content. The reader buffers at most one frame.
 
-/** A frame as one buffer: prefix and a copy of the content. The caller has checked the length against FRAME_LIMIT. */
+/** Returns the prefix and a copy of the content. The caller must check the length against FRAME_LIMIT. */
 export function encodeFrame(content: Uint8Array): Buffer {
   const buffer = Buffer.allocUnsafe(PREFIX_BYTES + content.byteLength);
   buffer.writeUInt32BE(content.byteLength, 0);
@@ -103,7 +103,7 @@ export function encodeFrame(content: Uint8Array): Buffer {
 export function createFrameReader(): FrameReader {
   const prefix = Buffer.alloc(PREFIX_BYTES);
   let prefixFilled = 0;
-  // Pieces are joined once per frame: joining at every piece would cost the square of a frame's size.
+  // Chunks are joined once per frame, because joining after every chunk would take quadratic time.
   let pieces: Uint8Array[] = [];
   let missing = 0;
 

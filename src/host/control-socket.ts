@@ -1,20 +1,20 @@
 /**
- * The control socket's file: bound under a private name, given its mode and group, then moved into place, so that no
- * client ever meets one with the wrong permissions, and a stale one from a crash is replaced in one step.
+ * The control socket is bound under a private name, given its mode and group, and then renamed. Clients therefore never
+ * see a socket with the wrong permissions, and a stale socket from a crash is replaced atomically.
  */
 import { chmod, chown, readFile, rename, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { HostError } from '#src/host/ports.ts';
 import { errorCode, hostError } from './host-error.ts';
 
-/** Members of this group may give commands. */
+/** Members of this group may send commands. */
 const GROUP = 'picket';
 const PROBE_MS = 1_000;
 
-/** Returns the private name to bind. Rejects with HostError EADDRINUSE when another `program` answers at `path`. */
+/** Returns the private name to bind. Rejects with HostError EADDRINUSE if another `program` is listening at `path`. */
 export async function claim(path: string, program = 'picketd'): Promise<string> {
-  if (await answers(path)) {
-    throw new HostError('EADDRINUSE', `another ${program} is running: it answers at ${path}`);
+  if (await isListening(path)) {
+    throw new HostError('EADDRINUSE', `another ${program} is running and listening on ${path}`);
   }
   const bound = `${path}.${process.pid}`;
   await rm(bound, { force: true }).catch((error: unknown) => {
@@ -35,7 +35,7 @@ export async function publish(bound: string, path: string, access: 'read' | 'wri
   }
 }
 
-/** Removes the control socket; nothing happens when it is absent. */
+/** Removes the control socket, if it exists. */
 export async function remove(path: string): Promise<void> {
   await rm(path, { force: true }).catch((error: unknown) => {
     throw hostError(error, `remove ${path}`);
@@ -45,7 +45,7 @@ export async function remove(path: string): Promise<void> {
 async function giveToGroup(path: string): Promise<void> {
   const gid = groupId(await readFile('/etc/group', 'utf8').catch(() => ''));
   if (gid === undefined) return;
-  // Only root may give a file to a group it is not in; a daemon run by hand keeps its own group.
+  // Only root can assign a file to a group that it does not belong to. An unprivileged daemon keeps its own group.
   await chown(path, process.getuid?.() ?? 0, gid).catch((error: unknown) => {
     if (errorCode(error) !== 'EPERM') throw error;
   });
@@ -57,7 +57,7 @@ function groupId(groups: string): number | undefined {
   return line !== undefined && Number.isInteger(gid) ? gid : undefined;
 }
 
-function answers(path: string): Promise<boolean> {
+function isListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path);
     const done = (result: boolean): void => {

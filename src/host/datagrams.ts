@@ -1,11 +1,11 @@
-/** The real Datagrams: UDP over IPv4 or IPv6, by numeric address only, so that no packet ever waits for a name. */
+/** The real Datagrams: UDP over IPv4 or IPv6. Only numeric addresses are used, so packets never wait for DNS. */
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4, isIPv6 } from 'node:net';
 import { errorCode, hostError } from './host-error.ts';
 import { type Address, type DatagramSocket, type Datagrams, HostError } from './ports.ts';
 
 interface DatagramPaths {
-  /** False while there is no connected socket to that destination yet: send the packet by the bound one. */
+  /** Returns false until there is a connected socket for the destination. The caller then uses the bound socket. */
   send(packet: Uint8Array, to: Address): boolean;
   close(): void;
 }
@@ -71,7 +71,7 @@ function asPort(
           if (error !== null && open) report(error);
         });
       } catch (error) {
-        report(error); // what Node refuses by itself, e.g. a port out of range
+        report(error); // Node rejects some arguments synchronously, such as a port that is out of range.
       }
     },
     close: () => {
@@ -88,10 +88,10 @@ function bindError(error: Error, doing: string): HostError {
     case 'EADDRINUSE':
       return new HostError(
         'EADDRINUSE',
-        `cannot ${doing}: the port is in use; does another picketd or heartbeat run?`,
+        `cannot ${doing}: the port is in use; check whether another picketd or heartbeat is running`,
       );
     case 'EADDRNOTAVAIL':
-      return new HostError('EADDRNOTAVAIL', `cannot ${doing}: no interface of this host has that address`);
+      return new HostError('EADDRNOTAVAIL', `cannot ${doing}: no interface on this host has that address`);
     default:
       return hostError(error, doing);
   }
@@ -99,7 +99,7 @@ function bindError(error: Error, doing: string): HostError {
 
 type Found = (error: Error | null, address: string, family: number) => void;
 
-/** Addresses are taken as they are; a name is refused instead of asking a name server. */
+/** Accepts IP addresses unchanged, and rejects host names instead of querying DNS. */
 function noLookup(host: string, _options: unknown, found: Found): void {
   if (isIPv4(host)) found(null, host, 4);
   else if (isIPv6(host)) found(null, host, 6);
@@ -107,9 +107,9 @@ function noLookup(host: string, _options: unknown, found: Found): void {
 }
 
 /**
- * Sends datagrams over a connected socket per destination, because only such a socket is told when the other kernel
- * answers that nothing listens there (ICMP port unreachable, ECONNREFUSED; udp(7)). Receiving stays with the bound
- * socket. The connected sockets have the same local address as the bound one, and ports of their own.
+ * Sends datagrams over one connected socket per destination, because only connected sockets receive ICMP port
+ * unreachable errors (ECONNREFUSED; see udp(7)). The bound socket still does all receiving. The connected sockets use
+ * the same local address as the bound one, each with its own port.
  */
 function createDatagramPaths(localHost: string, { failed, refused }: PathHandlers): DatagramPaths {
   const paths = new Map<string, Path>();
@@ -121,7 +121,7 @@ function createDatagramPaths(localHost: string, { failed, refused }: PathHandler
     socket.close();
   }
 
-  /** Drops the socket, unless the error is a refusal: the route may have changed. The next datagram opens a new one. */
+  /** Drops the socket on any error except a refusal, in case the route changed. The next datagram opens a new one. */
   function lose(key: string, path: Path, to: Address, error: Error): void {
     if (!open || paths.get(key) !== path) return;
     if (path.ready && errorCode(error) === 'ECONNREFUSED') refused(to);
@@ -138,7 +138,7 @@ function createDatagramPaths(localHost: string, { failed, refused }: PathHandler
     socket.on('error', (error) => lose(key, path, to, error));
     socket.bind({ address: localHost, port: 0 }, () => {
       if (paths.get(key) !== path) return;
-      // Without a route the callback gets the error, and there is no event 'error'. The types do not know of it.
+      // Without a route, the error goes to the callback instead of the 'error' event. The type definitions omit this.
       socket.connect(to.port, to.host, (error?: Error | null) => {
         if (error instanceof Error) lose(key, path, to, error);
         else path.ready = true;

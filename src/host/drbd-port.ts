@@ -1,16 +1,16 @@
 /** The port to DRBD, exported through ports.ts. */
 
-/** DRBD on this host. No call rejects, and all but `promote` end within seconds, also when the kernel does not answer. */
+/** DRBD on this host. No call rejects, and all except `promote` return within seconds, even if the kernel hangs. */
 export interface Drbd {
-  /** All resources that the kernel knows; or why they can't be told, in words (no DRBD here, no answer ...). */
+  /** Returns all resources in the kernel, or why they cannot be listed (DRBD is missing or does not respond). */
   look(): Promise<readonly DrbdResource[] | DrbdProblem>;
-  /** Lets the I/O that waits for a fence go on; resolves with the reason when that failed. */
+  /** Resumes I/O that is suspended for fencing. Resolves with the failure, if any. */
   resumeIo(resource: string): Promise<DrbdFailure | undefined>;
-  /** Makes this node Primary, or why not. Without its peer, DRBD asks the fence-peer handler first, for up to minutes. */
+  /** Makes this node Primary. Without its peer, DRBD first calls the fence-peer handler, which can take minutes. */
   promote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
-  /** Makes this node Secondary, or why not. */
+  /** Makes this node Secondary. */
   demote(resource: string): Promise<DrbdFailure | undefined>;
-  /** Names of the hosts that have the resource, as DRBD's configuration calls them; empty when they can't be told. */
+  /** The resource's host names in DRBD's configuration. Empty if they cannot be determined. */
   hosts(resource: string): Promise<readonly string[]>;
 }
 
@@ -27,17 +27,17 @@ export interface DrbdFailure {
 
 export interface DrbdProblem {
   readonly problem: string;
-  /** This host has no tools for DRBD, so nothing of it can be in use. */
+  /** The DRBD tools are not installed on this host, so DRBD cannot be in use. */
   readonly missing?: true;
-  /** There was no answer in time. */
+  /** The query timed out. */
   readonly silent?: true;
 }
 
-/** A resource as `drbdsetup status` shows it. States are DRBD's own words (`UpToDate`, `Connected` ...). */
+/** A resource as shown by `drbdsetup status`. States use DRBD's names, such as `UpToDate` and `Connected`. */
 export interface DrbdResource {
   readonly name: string;
   readonly role: string;
-  /** Why its I/O is frozen: `fencing`, `no-data`, `quorum`, `user`; empty when it is not. */
+  /** Why I/O is suspended: `fencing`, `no-data`, `quorum` or `user`. Empty if it is not suspended. */
   readonly suspended: readonly string[];
   /** State of this node's disk, one for each volume. */
   readonly disks: readonly string[];
@@ -47,19 +47,19 @@ export interface DrbdResource {
 export interface DrbdConnection {
   /** The peer's host name with DRBD 9, always `peer` with DRBD 8.4. */
   readonly name: string;
-  /** DRBD's own number for the peer, which has nothing to do with cluster.xml; undefined when it was not told. */
+  /** DRBD's node ID for the peer, which is unrelated to cluster.xml. Undefined if DRBD did not report it. */
   readonly peerId: number | undefined;
   /** `Connected` only after the handshake of every volume has completed. */
   readonly state: string;
   readonly peerRole: string;
   readonly peerDisks: readonly string[];
-  /** Volumes that are not in step with the peer's; absent when all are. */
+  /** Volumes that are not in sync with the peer. Absent if all are in sync. */
   readonly resyncs?: readonly DrbdResync[];
 }
 
 export interface DrbdResync {
-  /** DRBD's word: `SyncTarget`, `SyncSource`, `PausedSyncT`, `VerifyS` ... */
+  /** DRBD's replication state, such as `SyncTarget`, `SyncSource`, `PausedSyncT` or `VerifyS`. */
   readonly state: string;
-  /** Percent; undefined when DRBD did not say. */
+  /** Progress in percent. Undefined if DRBD did not report it. */
   readonly done: number | undefined;
 }

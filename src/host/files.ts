@@ -1,4 +1,4 @@
-/** The real Files. What `writeDurably` resolved survives a power cut; what it did not leaves the old content. */
+/** The real Files. A completed `writeDurably` survives a power failure, and an incomplete one leaves the old content. */
 import {
   closeSync,
   constants,
@@ -15,8 +15,8 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
 
 /**
- * Writes to one path happen in the order of the calls. A crash may leave `PATH.tmp` behind; the next write replaces
- * it. New files are readable by their owner only unless `mode` says otherwise.
+ * Writes to one path happen in call order. A crash may leave `PATH.tmp` behind, and the next write replaces it. New
+ * files are readable only by their owner, unless `mode` is specified.
  */
 export function createFiles(): Files {
   const writing = new Map<string, Promise<void>>();
@@ -27,16 +27,16 @@ export function createFiles(): Files {
     rename: (from, to) =>
       attempt(async () => {
         await rename(from, to);
-        await syncFolder(dirname(to));
+        await syncDirectory(dirname(to));
       }, `rename ${from} to ${to}`),
     rotate: (path, limit) => attempt(() => rotate(path, limit), `rotate ${path}`),
     remove: (path) => ignoringAbsent(unlink(path), `remove ${path}`),
-    list: (folder) => attempt(() => readdir(folder), `list ${folder}`),
+    list: (directory) => attempt(() => readdir(directory), `list ${directory}`),
     makeFolder: (path, mode) =>
       attempt(async () => {
         await mkdir(path, { recursive: true, mode: mode ?? 0o755 });
-      }, `make the folder ${path}`),
-    stat: (path) => ignoringAbsent(stat(path).then(asFileStat), `look at ${path}`),
+      }, `create the directory ${path}`),
+    stat: (path) => ignoringAbsent(stat(path).then(asFileStat), `stat ${path}`),
   };
 }
 
@@ -72,8 +72,8 @@ async function inTurn(
   }
 }
 
-/** Tries to replace a file: a second daemon of this host with the same cluster.xml may take the temporary file away. */
-const MOST_TRIES = 5;
+/** Replacing a file is retried, because a second daemon on this host may take the temporary file of cluster.xml. */
+const MAX_ATTEMPTS = 5;
 
 async function replace(path: string, data: Uint8Array, mode: number, tries = 1): Promise<void> {
   const temporary = `${path}.tmp`;
@@ -81,10 +81,10 @@ async function replace(path: string, data: Uint8Array, mode: number, tries = 1):
     await writeNew(temporary, data, mode);
     await rename(temporary, path);
     // Without this sync the new name itself may be lost in a crash.
-    await syncFolder(dirname(path));
+    await syncDirectory(dirname(path));
   } catch (error) {
-    if (errorCode(error) === 'ENOENT' && tries < MOST_TRIES) return replace(path, data, mode, tries + 1);
-    await unlink(temporary).catch(() => {}); // give the space back; the first error is the one to tell
+    if (errorCode(error) === 'ENOENT' && tries < MAX_ATTEMPTS) return replace(path, data, mode, tries + 1);
+    await unlink(temporary).catch(() => {}); // Free the space, but report the original error.
     throw hostError(error, `write ${path}`);
   }
 }
@@ -92,7 +92,7 @@ async function replace(path: string, data: Uint8Array, mode: number, tries = 1):
 async function writeNew(path: string, data: Uint8Array, mode: number): Promise<void> {
   const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW } = constants;
   await using file = await open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, mode);
-  await file.chmod(mode); // whatever the umask says, and whatever an earlier crash left there
+  await file.chmod(mode); // Override the umask, and the mode of any file left by a crash.
   await file.writeFile(data);
   await file.sync();
 }
@@ -102,25 +102,25 @@ async function append(path: string, data: Uint8Array, sync: boolean): Promise<vo
   const isNew = sync && (await file.stat()).size === 0;
   await file.writeFile(data);
   if (sync) await file.datasync();
-  if (isNew) await syncFolder(dirname(path));
+  if (isNew) await syncDirectory(dirname(path));
 }
 
 async function rotate(path: string, limit: number): Promise<boolean> {
-  if (((await ignoringAbsent(stat(path), `look at ${path}`))?.size ?? 0) <= limit) return false;
+  if (((await ignoringAbsent(stat(path), `stat ${path}`))?.size ?? 0) <= limit) return false;
   const content = takeContent(path, limit);
   if (content === undefined) return false;
   await writeFile(`${path}.1`, content, { mode: 0o640 });
   return true;
 }
 
-/** Reads to the end and empties the file right after it, so that hardly a line of a busy writer falls in between. */
+/** Truncates the file immediately after reading it, to minimize the lines lost from a busy writer. */
 function takeContent(path: string, limit: number): Uint8Array | undefined {
   const fd = openSync(path, 'r+');
   try {
     const { size } = fstatSync(fd);
-    if (size <= limit) return undefined; // another call was first
+    if (size <= limit) return undefined; // Another call already rotated the file.
     const start = Math.max(0, size - 2 * limit);
-    // The buffer has room for what is written meanwhile, and ends the reading if the writer is faster.
+    // The buffer has room for concurrent writes, and its size ends the loop if the writer is faster than the reader.
     const content = Buffer.alloc(3 * limit);
     let length = 0;
     for (let count = -1; count !== 0; length += count)
@@ -132,9 +132,9 @@ function takeContent(path: string, limit: number): Uint8Array | undefined {
   }
 }
 
-async function syncFolder(path: string): Promise<void> {
-  await using folder = await open(path, 'r');
-  await folder.sync();
+async function syncDirectory(path: string): Promise<void> {
+  await using directory = await open(path, 'r');
+  await directory.sync();
 }
 
 export function asFileStat(found: Stats): FileStat {
@@ -142,20 +142,20 @@ export function asFileStat(found: Stats): FileStat {
   return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind };
 }
 
-/** Size of the largest file that is read, in bytes. */
+/** The maximum file size that is read, in bytes. */
 const LONGEST_FILE = 64 * 1024 * 1024;
-/** Streams that the caller was started with, such as `picket check /dev/stdin` or `picket check <(make-config)`. */
+/** Inherited streams, as in `picket check /dev/stdin` or `picket check <(make-config)`. */
 const GIVEN_STREAM = /^\/(dev\/stdin|dev\/fd\/\d+|proc\/self\/fd\/\d+)$/;
 
 /**
- * Reads whole files. A device, pipe or huge file named by mistake neither blocks the reader nor fills its memory. Looks at
- * a file's kind before opening it: that alone would wait for a named pipe's writer, or start a watchdog.
+ * Reads a whole file without blocking or exhausting memory if the path is a device, a pipe or a huge file. The file type
+ * is checked first, because merely opening a named pipe would block, and opening a watchdog would start it.
  */
 async function readWhole(path: string): Promise<Uint8Array> {
   const found = await stat(path);
   const isStream = !found.isFile() && !found.isDirectory();
   if (isStream && !GIVEN_STREAM.test(path))
-    throw new HostError('EINVAL', `cannot read ${path}: it is ${kindOf(found)}, no file`);
+    throw new HostError('EINVAL', `cannot read ${path}: it is ${kindOf(found)}, not a regular file`);
   if (found.size > LONGEST_FILE) throw tooLong(path);
   return isStream ? readStream(path) : readFile(path);
 }
@@ -179,5 +179,5 @@ function kindOf(found: Stats): string {
 }
 
 function tooLong(path: string): HostError {
-  return new HostError('EFBIG', `cannot read ${path}: it has more than ${LONGEST_FILE / 1024 / 1024} MiB`);
+  return new HostError('EFBIG', `cannot read ${path}: it is larger than ${LONGEST_FILE / 1024 / 1024} MiB`);
 }

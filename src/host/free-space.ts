@@ -1,31 +1,31 @@
-/** Room on a disk. */
+/** Detects low disk space. */
 import { stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-/** With less room than this, what has to be stored may soon find none: a log that grows takes minutes. */
-const SCANT_BYTES = 16 * 1024 * 1024;
-/** A small file system is not always short of room. */
-const SCANT_PART = 0.1;
-/** With less than this part, df says 100 %: file systems keep a rest for themselves. */
+/** Below this much free space, writes may soon fail, because a growing log can fill it in minutes. */
+const LOW_BYTES = 16 * 1024 * 1024;
+/** A relative threshold, so that a small file system is not always reported as low on space. */
+const LOW_PART = 0.1;
+/** Below this fraction, df shows 100%, because file systems reserve some space. */
 const FULL_PART = 0.01;
-/** What takes more than this part of the disk is worth a look. */
+/** Files that take more than this fraction of the disk are worth investigating. */
 const LARGE_PART = 0.04;
 const MEBIBYTE = 1024 * 1024;
 
 export interface Scarcity {
   readonly full: boolean;
-  /** Folder on which the disk is mounted. */
+  /** The mount point. */
   readonly mount: string;
-  /** MiB from which on a file there is a large one. */
+  /** The size in MiB from which a file on this disk is considered large. */
   readonly large: number;
 }
 
-/** How little room is left under that path; undefined while there is enough, and when nobody can tell. */
+/** Describes the shortage of space at `path`. Returns undefined if there is enough space, or if it is unknown. */
 export async function scarcity(path: string): Promise<Scarcity | undefined> {
   try {
     const { bfree, bavail, blocks, bsize } = await statfs(path);
     const [free, size] = [bfree * bsize, blocks * bsize];
-    if (free >= Math.min(SCANT_BYTES, size * SCANT_PART)) return undefined;
+    if (free >= Math.min(LOW_BYTES, size * LOW_PART)) return undefined;
     const large = Math.ceil((size * LARGE_PART) / MEBIBYTE);
     return { full: bavail < blocks * FULL_PART, mount: await mountOf(path), large };
   } catch {

@@ -1,4 +1,4 @@
-/** Turns what the system threw into a HostError that says, in words for an administrator, what could not be done. */
+/** Converts a system error to a HostError with a readable message that names the failed action. */
 import { getSystemErrorMessage } from 'node:util';
 import { HostError } from '#src/host/ports.ts';
 
@@ -8,7 +8,7 @@ interface SystemError {
   readonly message?: unknown;
 }
 
-/** The system's code of an error (ENOENT ...), or UNKNOWN. */
+/** Returns the system error code, such as ENOENT, or UNKNOWN. */
 export function errorCode(error: unknown): string {
   const code = typeof error === 'object' && error !== null ? (error as SystemError).code : undefined;
   return typeof code === 'string' ? code : 'UNKNOWN';
@@ -18,13 +18,13 @@ export function errorCode(error: unknown): string {
 export function hostError(error: unknown, action: string): HostError {
   if (error instanceof HostError) return error;
   const code = errorCode(error);
-  return new HostError(code, `cannot ${action}: ${words(error)}${code === 'UNKNOWN' ? '' : ` (${code})`}`);
+  return new HostError(code, `cannot ${action}: ${describe(error)}${code === 'UNKNOWN' ? '' : ` (${code})`}`);
 }
 
-function words(error: unknown): string {
+function describe(error: unknown): string {
   if (typeof error !== 'object' || error === null) return String(error);
   const { errno, message } = error as SystemError;
-  // Node's own messages carry the code, the call and the path; the system's are plain words.
+  // Node's messages repeat the code, the call and the path, so prefer the system's plain description.
   if (typeof errno === 'number' && errno < 0) return getSystemErrorMessage(errno) ?? String(message);
   return String(message);
 }

@@ -1,10 +1,10 @@
-/** Paths of this installation's programs: among its sources, or in the bundle that tools/bundle.ts makes of them. */
+/** Paths of this installation's programs, either in the source tree or in the bundle that tools/bundle.ts builds. */
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const HERE = import.meta.url;
 const HAS_SOURCES = HERE.endsWith('.ts');
-/** The bundle's programs, seen from this module: what several of them share is in a folder below theirs. */
+/** The relative path to the bundle's programs. Shared code is in a subdirectory below them. */
 const BUNDLE = /\/chunks\/[^/]*$/.test(HERE) ? '../' : './';
 
 /** Path of the file that node runs for `path` below src/apps, such as `daemon/picketd`. */
@@ -18,7 +18,7 @@ export function commandFile(name: string): string {
   return fileURLToPath(new URL(`${HAS_SOURCES ? '../../' : `${BUNDLE}../`}bin/${name}`, HERE));
 }
 
-/** Folder of the files that picket-web sends to browsers. */
+/** The directory of the static files that picket-web serves. */
 export function pageFolder(): string {
   return fileURLToPath(new URL(HAS_SOURCES ? '../apps/web/page' : `${BUNDLE}page`, HERE));
 }

@@ -1,4 +1,4 @@
-/** The real Kernel: the identity of this boot, and whether cables are plugged in. */
+/** The real Kernel: the boot ID, and the carrier state and MTU of network interfaces. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -6,11 +6,11 @@ import { hostError } from '#src/host/host-error.ts';
 import { HostError, type Kernel } from '#src/host/ports.ts';
 
 export interface KernelOptions {
-  /** File with a boot id of the node's own, for nodes that share a kernel (containers, tests). */
+  /** A file with a per-node boot ID, for nodes that share a kernel (containers, tests). */
   readonly bootIdFile?: string;
 }
 
-/** `bootId` throws HostError when the id can't be read or isn't 32 hex digits. */
+/** `bootId` throws HostError if the ID cannot be read or is not 32 hex digits. */
 export function createKernel(options: KernelOptions = {}): Kernel {
   const interfaceOf = new Map<string, string>();
   const learn = (): void => {
@@ -22,11 +22,11 @@ export function createKernel(options: KernelOptions = {}): Kernel {
   return {
     bootId: () => readBootId(options.bootIdFile ?? '/proc/sys/kernel/random/boot_id'),
     carrier: (address) => {
-      // The system lists only interfaces with a carrier, so one that lost it is known from an earlier look, or by its routes.
+      // The system lists only interfaces with carrier. Any other is found from an earlier call, or from its routes.
       learn();
       const name = interfaceOf.get(address);
       if (name !== undefined) return readCarrier(name);
-      // Where there is a carrier, no interface has the address.
+      // If the routed interface has carrier, it would have been listed, so no interface has the address.
       const routed = routedOver(address);
       return routed !== undefined && readCarrier(routed) === false ? false : undefined;
     },
@@ -37,7 +37,7 @@ export function createKernel(options: KernelOptions = {}): Kernel {
   };
 }
 
-/** The interfaces; none when the system does not tell, for lack of memory, of files, or of the right to ask. */
+/** Returns no interfaces if the query fails for lack of memory, file descriptors or permission. */
 function interfaces(): ReturnType<typeof networkInterfaces> {
   try {
     return networkInterfaces();
@@ -46,7 +46,7 @@ function interfaces(): ReturnType<typeof networkInterfaces> {
   }
 }
 
-/** Interface of a network that holds this IPv4 address; its route stays while the cable is out. */
+/** Finds the interface whose network contains this IPv4 address. The route remains while the cable is unplugged. */
 function routedOver(address: string): string | undefined {
   if (isIP(address) !== 4) return undefined;
   const wanted = numberOf(address.split('.').map(Number));
@@ -54,7 +54,7 @@ function routedOver(address: string): string | undefined {
   return found?.name;
 }
 
-/** Networks that this host is in itself, without those behind a router. */
+/** Directly connected networks, excluding those behind a router. */
 function routes(): readonly { readonly name: string; readonly network: number; readonly mask: number }[] {
   let text: string;
   try {
@@ -82,27 +82,29 @@ function readBootId(file: string): string {
   try {
     text = readFileSync(file, 'utf8');
   } catch (error) {
-    throw hostError(error, `read the boot id from ${file}`);
+    throw hostError(error, `read the boot ID from ${file}`);
   }
   const id = text.trim().replaceAll('-', '').toLowerCase();
   if (!/^[0-9a-f]{32}$/.test(id))
-    throw new HostError('EINVAL', `${file} does not hold a boot id (32 hex digits)`);
+    throw new HostError('EINVAL', `${file} does not contain a boot ID (32 hex digits)`);
   return id;
 }
 
 /**
- * Whether an interface has a carrier. Of a bridge only the ports out of this host count: a bridge has carrier as long
- * as any port has, and the tap of a guest always has.
+ * Whether an interface has carrier. For a bridge, only its uplink ports are considered, because a bridge has carrier as
+ * long as any port does, and a guest's tap device always does.
  */
 function readCarrier(name: string): boolean | undefined {
   const own = readOwnCarrier(name);
-  const folder = `/sys/class/net/${name}/brif`;
-  if (own !== true || !existsSync(folder)) return own;
+  const portsDirectory = `/sys/class/net/${name}/brif`;
+  if (own !== true || !existsSync(portsDirectory)) return own;
   try {
-    const uplinks = readdirSync(folder).filter((port) => !existsSync(`/sys/class/net/${port}/tun_flags`));
+    const uplinks = readdirSync(portsDirectory).filter(
+      (port) => !existsSync(`/sys/class/net/${port}/tun_flags`),
+    );
     return uplinks.length === 0 || uplinks.some((port) => readOwnCarrier(port) !== false);
   } catch {
-    return own; // It went away between two looks.
+    return own; // The bridge disappeared between the two reads.
   }
 }
 
@@ -110,7 +112,7 @@ function readOwnCarrier(name: string): boolean | undefined {
   try {
     return readFileSync(`/sys/class/net/${name}/carrier`, 'latin1').trim() === '1';
   } catch (error) {
-    // EINVAL: the interface is switched off. Anything else, such as an interface that went away: not known.
+    // EINVAL means that the interface is down. After any other error, such as a removed interface, the state is unknown.
     return (error as NodeJS.ErrnoException).code === 'EINVAL' ? false : undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Starts programs that outlive the daemon, for Commands: their output goes to a log file, nothing ties them to us. */
+/** Starts detached programs that outlive the daemon. Their output goes to a log file. */
 import { closeSync, openSync } from 'node:fs';
 import { hostError } from '#src/host/host-error.ts';
 import { launchedIn } from '#src/host/launcher.ts';
@@ -7,7 +7,7 @@ import type { LaunchSpec, ProcessId } from '#src/host/ports.ts';
 import { type Exit, spawnGroup } from '#src/host/spawn.ts';
 import { spawnTurn } from '#src/host/spawn-turns.ts';
 
-/** `exited` gets words such as `exit code 3`, or `signal SIGKILL`. Rejects with HostError if it can't start. */
+/** `exited` receives text such as `exit code 3` or `signal SIGKILL`. Rejects with HostError if the start fails. */
 export async function launch(
   spec: LaunchSpec,
   exited?: (how: string, code?: number) => void,

@@ -1,6 +1,6 @@
 /**
- * Starts what an administrator names through a shell of the system's own disk. Creating a process waits until the kernel has its program
- * and its folder, and the whole daemon with it: on storage that hangs, for ever.
+ * Starts user-configured programs through a shell on the system disk. Creating a process blocks the whole daemon until
+ * the kernel has opened the program and its working directory, which never happens on hung storage.
  */
 import { isOwnStorage } from '#src/host/own-storage.ts';
 
@@ -9,26 +9,26 @@ interface Started {
   readonly args: readonly string[];
 }
 
-/** Name of the shell in its own messages, which tells them from those of the program. */
+/** The name that the shell uses in its messages, which distinguishes them from the program's. */
 const NAME = 'picket-launcher';
 
-/** The program, or the shell that starts it: a name alone is looked for in /usr/local, too. */
+/** Wraps the program in a shell unless it is on the system disk. A bare name may resolve to /usr/local. */
 export function launched({ file, args }: Started): Started {
   if (isOwnStorage(file)) return { file, args };
   return { file: '/bin/sh', args: ['-c', 'exec "$@"', NAME, file, ...args] };
 }
 
-/** The same, in that folder, and with its output appended to `log`; empty ones change nothing. */
-export function launchedIn(folder: string, log: string, { file, args }: Started): Started {
-  if (folder === '' && log === '') return { file, args };
+/** Runs the program in the given directory and appends its output to `log`. Empty values are ignored. */
+export function launchedIn(directory: string, log: string, { file, args }: Started): Started {
+  if (directory === '' && log === '') return { file, args };
   const script = `[ -z "$1" ] || exec >>"$1" 2>&1 || exit
 [ -z "$2" ] || cd -- "$2" || exit
 shift 2
 exec "$@"`;
-  return { file: '/bin/sh', args: ['-c', script, NAME, log, folder, file, ...args] };
+  return { file: '/bin/sh', args: ['-c', script, NAME, log, directory, file, ...args] };
 }
 
-/** The system's error when the shell could not start the program; undefined when that ran, whatever its exit code. */
+/** Returns the system error if the shell could not start the program, or undefined if the program ran. */
 export function launchError(code: number, stderr: string): 'ENOENT' | 'EACCES' | undefined {
   if ((code !== 126 && code !== 127) || !stderr.startsWith(`${NAME}: `)) return undefined;
   return code === 126 ? 'EACCES' : 'ENOENT';

@@ -1,9 +1,10 @@
 /**
- * The kernel's lock manager by its files: configfs has the members that it is told, sysfs the lockspaces that it has. It was made for
- * dlm_controld, whose part Picket takes.
+ * Controls the kernel's lock manager through configfs, which holds the configured members, and sysfs, which lists the
+ * lockspaces. This interface was designed for dlm_controld, whose role Picket takes over.
  *
- * Those files are the kernel's memory and answer at once, so the daemon's own thread uses them: each trip to another one is long in
- * coming on a busy host, and the file systems stand still meanwhile. Only what waits for the lock manager itself goes to a thread.
+ * These files are in kernel memory and respond immediately, so the main thread accesses them directly. On a busy host,
+ * each round trip to another thread is slow, and the file systems are blocked during that time. Only calls that wait for
+ * the lock manager itself use the thread pool.
  */
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
@@ -22,20 +23,20 @@ import {
 
 const CONFIG = '/sys/kernel/config/dlm/cluster';
 const KERNEL = '/sys/kernel/dlm';
-/** The kernel stops all lockspaces when nobody has this device open any more. */
+/** The kernel stops all lockspaces when the last process closes this device. */
 const MONITOR = '/dev/dlm-monitor';
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 const UDEV_RULES = '/run/udev/rules.d';
 const MODULES = ['configfs', 'dlm'];
-/** Without links in this folder, for which dlm_controld's package has a rule, no program finds its locks: lvmlockd gets none. */
+/** Programs such as lvmlockd find their locks through links here, which dlm_controld's udev rule normally creates. */
 const LINKS = '/dev/misc';
-/** Devices that come with the kernel's module, which may have been there before the rule; each lockspace brings one of its own. */
+/** The kernel module's devices, which may predate the udev rule. Each lockspace adds a device of its own. */
 const DEVICES = ['dlm-control', 'dlm-monitor', 'dlm_plock'];
 const LOAD_MS = 30_000;
-/** What `udevadm monitor` prints once it hears the kernel. */
-const LISTENS = 'KERNEL - ';
-const LOOK_AGAIN_MS = 20;
-/** Length of a sockaddr_storage, in which the kernel takes an address. */
+/** The line that `udevadm monitor` prints once it is receiving kernel events. */
+const READY_LINE = 'KERNEL - ';
+const POLL_MS = 20;
+/** The size of sockaddr_storage, the structure in which the kernel expects an address. */
 const ADDRESS_BYTES = 128;
 const [AF_INET, AF_INET6] = [2, 10];
 
@@ -50,13 +51,13 @@ export function createLockManager(commands: Commands): LockManager {
       timeout: LOAD_MS,
     });
     if (outcome.kind === 'exited' && outcome.code === 0) return;
-    const words =
+    const detail =
       outcome.kind === 'not-started'
         ? outcome.reason
         : outcome.kind === 'exited'
           ? outcome.stderr
           : outcome.kind;
-    throw new HostError('ENOENT', `this kernel has no lock manager: modprobe dlm: ${words.trim()}`);
+    throw new HostError('ENOENT', `this kernel has no lock manager: modprobe dlm: ${detail.trim()}`);
   }
 
   const members = (lockspace: string): readonly number[] => names(`${at(lockspace)}/nodes`).map(Number);
@@ -79,42 +80,46 @@ export function createLockManager(commands: Commands): LockManager {
       );
     },
     async begin(cluster) {
-      await ruleOnLinks();
+      await installUdevRule();
       await load();
       await makeLinks();
       make(CONFIG);
       set(`${CONFIG}/cluster_name`, cluster);
-      // It tells GFS2 whose journals to replay.
+      // Recovery callbacks notify GFS2 of the journals that it must replay.
       set(`${CONFIG}/recover_callbacks`, '1');
     },
-    async follow(folder, told, ended) {
-      const log = `${folder}/lockspace-events`;
-      const known = await holderOf(folder, commands);
-      const holder = known ?? (await hold(folder, log, commands));
+    async follow(directory, onEvent, ended) {
+      const log = `${directory}/lockspace-events`;
+      const known = await holderOf(directory, commands);
+      const holder = known ?? (await hold(directory, log, commands));
       const args = ['--lines=+1', '--follow', '--sleep-interval=0.1', `--pid=${holder.pid}`, log];
-      const end = commands.follow({ file: 'tail', args, env: ENVIRONMENT }, createEventReader(told), ended);
+      const end = commands.follow(
+        { file: 'tail', args, env: ENVIRONMENT },
+        createEventReader(onEvent),
+        ended,
+      );
       return { held: known !== undefined, end };
     },
     lockspaces: async () => new Map(names(KERNEL).map((name) => [name, members(name)])),
     peers: async () => names(`${CONFIG}/comms`).map(Number),
     async addPeer(peer) {
-      const folder = `${CONFIG}/comms/${peer.id}`;
-      make(folder);
-      set(`${folder}/nodeid`, String(peer.id));
-      set(`${folder}/addr`, addressOf(peer.address));
-      if (peer.own) set(`${folder}/local`, '1');
+      const directory = `${CONFIG}/comms/${peer.id}`;
+      make(directory);
+      set(`${directory}/nodeid`, String(peer.id));
+      set(`${directory}/addr`, addressOf(peer.address));
+      if (peer.own) set(`${directory}/local`, '1');
     },
-    // It waits until the connection is closed.
+    // This blocks until the connection is closed.
     removePeer: (id) =>
       rmdir(`${CONFIG}/comms/${id}`).catch((error: unknown) => {
         if (errorCode(error) !== 'ENOENT') throw hostError(error, `remove ${CONFIG}/comms/${id}`);
       }),
-    // It waits until the kernel has ended what it recovers.
+    // This blocks until the kernel has stopped any recovery in progress.
     stop: (lockspace) => write(`${KERNEL}/${lockspace}/control`, '0'),
     async start(lockspace, next, fresh, clean) {
       const before = members(lockspace);
       make(at(lockspace));
-      // All nodes have to call it by the same number.
+      // All nodes must use the same lockspace ID.
       set(`${KERNEL}/${lockspace}/id`, String(crc32(`dlm:ls:${lockspace}`)));
       set(`${KERNEL}/${lockspace}/nodir`, '0');
       for (const id of before) {
@@ -126,10 +131,10 @@ export function createLockManager(commands: Commands): LockManager {
       }
       for (const id of next) {
         if (before.includes(id) && !fresh.includes(id)) continue;
-        const folder = `${at(lockspace)}/nodes/${id}`;
-        make(folder);
-        set(`${folder}/nodeid`, String(id));
-        set(`${folder}/weight`, '1');
+        const directory = `${at(lockspace)}/nodes/${id}`;
+        make(directory);
+        set(`${directory}/nodeid`, String(id));
+        set(`${directory}/weight`, '1');
       }
       set(`${KERNEL}/${lockspace}/control`, '1');
     },
@@ -150,13 +155,13 @@ async function makeLinks(): Promise<void> {
   make(LINKS);
   for (const device of DEVICES)
     await symlink(`../${device}`, `${LINKS}/${device}`).catch((error: unknown) => {
-      if (errorCode(error) !== 'EEXIST') throw hostError(error, `make ${LINKS}/${device}`);
+      if (errorCode(error) !== 'EEXIST') throw hostError(error, `create ${LINKS}/${device}`);
     });
 }
 
-async function ruleOnLinks(): Promise<void> {
+async function installUdevRule(): Promise<void> {
   await mkdir(UDEV_RULES, { recursive: true }).catch((error: unknown) => {
-    throw hostError(error, `make ${UDEV_RULES}`);
+    throw hostError(error, `create ${UDEV_RULES}`);
   });
   await write(
     `${UDEV_RULES}/51-picket-dlm.rules`,
@@ -164,8 +169,8 @@ async function ruleOnLinks(): Promise<void> {
   );
 }
 
-/** Takes the lines of `udevadm monitor --property`: a block for each event, and an empty line behind it. */
-export function createEventReader(told: (event: LockspaceEvent) => void): (line: string) => void {
+/** Parses the output of `udevadm monitor --property`: one block per event, followed by an empty line. */
+export function createEventReader(onEvent: (event: LockspaceEvent) => void): (line: string) => void {
   let fields = new Map<string, string>();
   return (line) => {
     const [, name = '', value = ''] = /^([A-Z_]+)=(.*)$/.exec(line) ?? [];
@@ -173,7 +178,7 @@ export function createEventReader(told: (event: LockspaceEvent) => void): (line:
     if (line !== '') return;
     const event = eventOf(fields);
     fields = new Map();
-    if (event !== undefined) told(event);
+    if (event !== undefined) onEvent(event);
   };
 }
 
@@ -184,7 +189,7 @@ function eventOf(fields: ReadonlyMap<string, string>): LockspaceEvent | undefine
   return (fields.get('RELEASE_RECOVER') ?? '0') === '0' ? event : { ...event, withdrawn: true };
 }
 
-/** Address as the kernel's structure sockaddr_in or sockaddr_in6 has it; the port is the lock manager's own. */
+/** Encodes an address as sockaddr_in or sockaddr_in6. The lock manager sets the port itself. */
 export function addressOf(address: string): Uint8Array {
   const bytes = Buffer.alloc(ADDRESS_BYTES);
   if (isIPv6(address)) {
@@ -206,50 +211,50 @@ function ipv6Bytes(address: string): readonly number[] {
   return [...first, ...zeros, ...last].flatMap((group) => [group >> 8, group & 0xff]);
 }
 
-/** The process that an earlier daemon has left to hold the lockspaces; undefined when none lives. */
-async function holderOf(folder: string, commands: Commands): Promise<ProcessId | undefined> {
-  const text = await readFile(`${folder}/lockspace-holder`, 'utf8').catch(() => '');
+/** Returns the process that an earlier daemon started to hold the lockspaces, if it is still running. */
+async function holderOf(directory: string, commands: Commands): Promise<ProcessId | undefined> {
+  const text = await readFile(`${directory}/lockspace-holder`, 'utf8').catch(() => '');
   const [pid, startTicks] = text.split(' ').map(Number);
   if (pid === undefined || startTicks === undefined || !commands.alive({ pid, startTicks })) return undefined;
   return { pid, startTicks };
 }
 
-/** Resolves when the holder hears the kernel, which tells of a mount only once: one that begins earlier would wait for ever. */
-async function hold(folder: string, log: string, commands: Commands): Promise<ProcessId> {
+/** Resolves once the holder receives events. The kernel announces a mount only once, so an earlier one would hang. */
+async function hold(directory: string, log: string, commands: Commands): Promise<ProcessId> {
   const script = 'exec udevadm monitor --kernel --property --subsystem-match=dlm <"$0"';
-  const said = (): Promise<string> => readFile(log, 'utf8').catch(() => '');
-  const before = (await said()).length;
+  const readLog = (): Promise<string> => readFile(log, 'utf8').catch(() => '');
+  const before = (await readLog()).length;
   const holder = await commands.launch({
     file: '/bin/sh',
     args: ['-c', script, MONITOR],
     env: ENVIRONMENT,
     log,
   });
-  await write(`${folder}/lockspace-holder`, `${holder.pid} ${holder.startTicks}`);
+  await write(`${directory}/lockspace-holder`, `${holder.pid} ${holder.startTicks}`);
   const end = performance.now() + LOAD_MS;
-  while (!(await said()).includes(LISTENS, before) && commands.alive(holder) && performance.now() < end)
-    await sleep(LOOK_AGAIN_MS);
+  while (!(await readLog()).includes(READY_LINE, before) && commands.alive(holder) && performance.now() < end)
+    await sleep(POLL_MS);
   return holder;
 }
 
-function names(folder: string): readonly string[] {
-  return unless('ENOENT', `read ${folder}`, () => readdirSync(folder)) ?? [];
+function names(directory: string): readonly string[] {
+  return unless('ENOENT', `read ${directory}`, () => readdirSync(directory)) ?? [];
 }
 
-function make(folder: string): void {
-  unless('EEXIST', `make ${folder}`, () => mkdirSync(folder));
+function make(directory: string): void {
+  unless('EEXIST', `create ${directory}`, () => mkdirSync(directory));
 }
 
-function remove(folder: string): void {
-  unless('ENOENT', `remove ${folder}`, () => rmdirSync(folder));
+function remove(directory: string): void {
+  unless('ENOENT', `remove ${directory}`, () => rmdirSync(directory));
 }
 
-/** The kernel takes each value in one piece. */
+/** The kernel requires each value in a single write. */
 function set(path: string, value: string | Uint8Array): void {
   unless(undefined, `write ${path}`, () => writeFileSync(path, value));
 }
 
-/** Undefined where the call ends with the error that is `harmless`; any other becomes a HostError. */
+/** Returns undefined if the call fails with the `harmless` error code. Any other error becomes a HostError. */
 function unless<T>(harmless: string | undefined, what: string, call: () => T): T | undefined {
   try {
     return call();

@@ -1,38 +1,39 @@
-/** The port to the kernel's lock manager; ports.ts hands it out with the others. */
+/** The port to the kernel's lock manager, exported through ports.ts. */
 
-/** Shell script that succeeds where dlm_controld leads the lock manager, on top of corosync, or will once it is started. */
+/** A shell script that succeeds if dlm_controld (with corosync) manages the lock manager, or is enabled to do so. */
 export const LED_BY_OTHERS =
   'pgrep -x dlm_controld >/dev/null || systemctl --quiet is-enabled dlm.service 2>/dev/null';
 
 /**
- * The kernel's distributed lock manager (DLM) on this host. GFS2 and lvmlockd have a lockspace there for each file system or volume group,
- * and wait until somebody has told the kernels of all nodes the same members. All calls may reject with HostError.
+ * The kernel's distributed lock manager (DLM) on this host. GFS2 and lvmlockd use one lockspace per file system or volume
+ * group, and block until the kernels of all nodes are given the same members. All calls may reject with HostError.
  */
 export interface LockManager {
-  /** Whether dlm_controld leads it: then nothing here may be changed. */
+  /** Whether dlm_controld manages the lock manager. If it does, Picket must not change anything. */
   isLedByOthers(): Promise<boolean>;
-  /** Readies the kernel for lockspaces of that cluster. May be repeated. */
+  /** Prepares the kernel for the lockspaces of that cluster. Safe to call repeatedly. */
   begin(cluster: string): Promise<void>;
   /**
-   * Holds the kernel's lockspaces, which otherwise stand still when the daemon ends, by a program that outlives it. That also keeps
-   * what the kernel says in `folder`: `told` gets all of it since the boot, in order. `ended`: the program has, with the reason.
+   * Starts a program that outlives the daemon and holds the lockspaces, which would otherwise block when the daemon exits.
+   * The program also records kernel events in `directory`. `onEvent` receives all events since boot, in order. `ended` is
+   * called with the reason if the program exits.
    */
   follow(
-    folder: string,
-    told: (event: LockspaceEvent) => void,
+    directory: string,
+    onEvent: (event: LockspaceEvent) => void,
     ended: (how: string) => void,
   ): Promise<Followed>;
-  /** Lockspaces that the kernel has, each with the members that it was told last; none before it was told any. */
+  /** The kernel's lockspaces, each with its last configured members, which are empty before the first start. */
   lockspaces(): Promise<ReadonlyMap<string, readonly number[]>>;
   /** Nodes to which the kernel may connect. */
   peers(): Promise<readonly number[]>;
   addPeer(peer: LockPeer): Promise<void>;
-  /** Forgets a node. In each lockspace that it was in, the kernel takes it for dead at the next start, and has its journal replayed. */
+  /** Removes a node. At the next start of each lockspace, the kernel treats it as dead and has its journal replayed. */
   removePeer(id: number): Promise<void>;
-  /** From now on nobody here gets a lock in it. Resolves when that is so. */
+  /** Stops granting locks in the lockspace on this host. Resolves when that has taken effect. */
   stop(lockspace: string): Promise<void>;
   /**
-   * Starts it with these members. `fresh`: those that have joined since its last start. `clean`: those that unmounted normally.
+   * Starts the lockspace with these members. `fresh` have joined since its last start, and `clean` unmounted normally.
    * A kernel that `replaysOnLeave` replays the journal of every other member that is removed.
    */
   start(
@@ -46,14 +47,14 @@ export interface LockManager {
    * False before the first start of the lockspace.
    */
   replaysOnLeave(lockspace: string): Promise<boolean>;
-  /** Ends the wait of who joins or leaves here; `refused`: that fails. Where nobody waits, it ends the next wait. */
+  /** Completes a pending local join or leave, or fails it with `refused`. If none is pending, it applies to the next. */
   settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void>;
 }
 
 export interface Followed {
-  /** Whether that program had outlived an earlier daemon. Where none had, the kernel has stopped all lockspaces. */
+  /** Whether the holder survived from an earlier daemon. If not, the kernel has stopped all lockspaces. */
   readonly held: boolean;
-  /** Ends what `told` gets, not the program. */
+  /** Stops delivering events. The holder keeps running. */
   readonly end: () => void;
 }
 
@@ -65,12 +66,12 @@ export interface LockPeer {
   readonly own: boolean;
 }
 
-/** Somebody here joins a lockspace or leaves it, and waits for `settle`. */
+/** A local process is joining or leaving a lockspace, and is waiting for `settle`. */
 export interface LockspaceEvent {
   readonly lockspace: string;
   readonly joins: boolean;
-  /** It leaves with a journal that the other nodes must replay (`RELEASE_RECOVER`): GFS2 has withdrawn, on Linux 6.19 or later. */
+  /** GFS2 has withdrawn and left a journal that the other nodes must replay (`RELEASE_RECOVER`, Linux 6.19 or later). */
   readonly withdrawn?: true;
-  /** Grows with each event since the boot. */
+  /** A sequence number that increases with each event since boot. */
   readonly number: number;
 }

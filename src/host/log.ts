@@ -1,4 +1,4 @@
-/** The real Log, to standard output: lines for people where journald keeps them, else JSON. Secrets never get there. */
+/** The real Log. Writes readable lines to standard output under journald, otherwise JSON. Secrets are masked. */
 
 import { fstatSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -11,18 +11,18 @@ export interface LogOptions {
   readonly level: LogLevel;
   /** Standard output goes to journald: lines begin with `<N>`, the priority of sd-daemon(3). */
   readonly journal: boolean;
-  /** JSON also there. */
+  /** Use JSON even under journald. */
   readonly json?: boolean;
   /** 1 in the daemon; another descriptor in tests. */
   readonly fd?: number;
 }
 
 const SECRETS = new Set(['password', 'passwd', 'passphrase', 'secret', 'key', 'psk', 'token']);
-/** Levels of fields in which secrets are looked for. */
+/** The nesting depth to which fields are searched for secrets. */
 const LEVELS = 3;
 const PRIORITY: Readonly<Record<number, number>> = { 20: 7, 30: 6, 40: 4, 50: 3 };
 
-/** How the environment of a program wants its log. */
+/** Determines the log format from the environment. */
 export function logForm(
   env: Readonly<Record<string, string | undefined>>,
 ): Pick<LogOptions, 'journal' | 'json'> {
@@ -32,7 +32,7 @@ export function logForm(
 /** Fields with a secret's name are shown as `***`, at the top and one and two levels down. */
 export function createLog(options: LogOptions): Log {
   const sink = openLogSink(options.fd ?? 1, (lines) =>
-    logger.warn({ lines }, 'nobody took the lines of this log for a while: so many are lost'),
+    logger.warn({ lines }, 'log lines were dropped because the log reader stalled'),
   );
   const logger: Logger = pino(
     {
@@ -47,7 +47,7 @@ export function createLog(options: LogOptions): Log {
   return asPort(() => logger, options.level === 'debug');
 }
 
-/** A child is made with its first line: each operation of a resource gets one, and most say nothing. */
+/** Child loggers are created lazily, because every resource operation gets one and most never log. */
 function asPort(make: () => Logger, isDebugging: boolean): Log {
   let made: Logger | undefined;
   const logger = (): Logger => {
@@ -64,8 +64,8 @@ function asPort(make: () => Logger, isDebugging: boolean): Log {
 }
 
 /**
- * The value with `***` for its secrets; what holds none is not copied. pino's own `redact` would walk each line once for
- * each name and level, which takes longer than writing it.
+ * Masks secrets with `***`, copying only the values that contain any. pino's own `redact` would traverse each line once
+ * per name and level, which takes longer than writing the line.
  */
 function masked<T>(value: T, levels = LEVELS): T {
   if (levels === 0 || typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
@@ -78,7 +78,7 @@ function masked<T>(value: T, levels = LEVELS): T {
   return (copy ?? value) as T;
 }
 
-/** Words instead of a stack: an administrator reads this. */
+/** Omits the stack trace, because administrators read these logs. */
 function shortError(value: unknown): unknown {
   if (!(value instanceof Error)) return value;
   const { code } = value as NodeJS.ErrnoException;
@@ -97,7 +97,7 @@ function withPriority(file: DestinationStream, form: (line: string) => string): 
   return stream;
 }
 
-function wordsOf(value: unknown): string {
+function textOf(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   return 'message' in value ? String(value.message) : JSON.stringify(value);
 }
@@ -105,8 +105,8 @@ function wordsOf(value: unknown): string {
 const CONTROL = /\p{Cc}+/gu;
 
 /**
- * A line of JSON as a person reads it: the message, then `[node.lost]` of an event, or `(key: value)` for what the message does not say.
- * journald has the time and the priority.
+ * Formats a JSON line for reading: the message, followed by the event name as `[node.lost]`, or by `(key: value)` for
+ * fields that the message does not include. journald records the time and the priority.
  */
 function readable(line: string): string {
   const {
@@ -118,21 +118,21 @@ function readable(line: string): string {
   } = JSON.parse(line) as Record<string, unknown>;
   const message = String(msg);
   const more = Object.entries(fields).flatMap(([name, value]) => {
-    const words = wordsOf(value);
-    return message.includes(words) ? [] : [`${name}: ${words}`];
+    const text = textOf(value);
+    return message.includes(text) ? [] : [`${name}: ${text}`];
   });
   const rest = typeof event === 'string' ? ` [${event}]` : more.length === 0 ? '' : ` (${more.join(', ')})`;
   return `${`${message}${rest}`.replaceAll(CONTROL, ' ')}\n`;
 }
 
-/** Length of what waits for a reader at most. */
-const MOST_WAITING = 8 * 1024 * 1024;
+/** The maximum amount of output that is buffered for a stalled reader. */
+const MAX_BUFFERED = 8 * 1024 * 1024;
 
 /**
- * Takes the lines of the log to standard output. A reader that hangs (a journald whose disk does) holds nobody up: what it
- * does not take waits in memory. A line is written before the call returns, so that it is not lost when the daemon is
- * killed, unless the reader hangs. `lost` is told how many lines had no room, once the reader goes on. A reader that went
- * away is no reason to stop.
+ * Writes log lines to standard output. A stalled reader, such as journald on a hung disk, does not block the daemon,
+ * because pending lines are buffered in memory. Otherwise each line is written before the call returns, so it is not
+ * lost if the daemon is killed. When the reader resumes, `lost` receives the number of dropped lines. The daemon keeps
+ * running if the reader exits.
  */
 function openLogSink(fd: number, lost: (lines: number) => void): DestinationStream {
   const stream = openStream(fd);
@@ -150,13 +150,13 @@ function openLogSink(fd: number, lost: (lines: number) => void): DestinationStre
   });
   return {
     write(line) {
-      if (stream.writableLength >= MOST_WAITING) dropped += 1;
+      if (stream.writableLength >= MAX_BUFFERED) dropped += 1;
       else stream.write(line);
     },
   };
 }
 
-/** Undefined for what is always written at once: a file, a terminal. */
+/** Returns undefined for files and terminals, which are written synchronously. */
 function openStream(fd: number): Socket | undefined {
   const found = fstatSync(fd);
   if (!found.isFIFO() && !found.isSocket()) return undefined;

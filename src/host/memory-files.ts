@@ -1,7 +1,7 @@
 /**
- * Files in the run folder, without the threads that wait for disks. That folder is memory, where a call takes microseconds;
- * but a write is nine trips to a thread, which has no priority and on a busy host is long in coming. Every start waits for one.
- * So does each look at a GFS2 for what the kernel tells of it, and one that takes too long stops all guests.
+ * Accesses the runtime directory synchronously, bypassing the thread pool. That directory is in memory, where a call takes
+ * microseconds. An asynchronous write takes nine round trips to a low-priority thread, which is slow on a busy host.
+ * Every start waits for such a write. GFS2 monitors read kernel state the same way, and a slow one stops all guests.
  */
 import {
   closeSync,
@@ -23,46 +23,46 @@ import type { FileStat, Files } from '#src/host/ports.ts';
 
 /** statfs(2). */
 const TMPFS_MAGIC = 0x01021994;
-/** Longest file that is handled at once, in bytes: heartbeats wait meanwhile. */
+/** The largest file that is handled synchronously, in bytes, because heartbeats are delayed during the call. */
 const SHORT = 1024 * 1024;
-/** What the kernel tells out of its memory, without a lock that storage could hold. */
+/** Kernel files that are served from memory, without any lock that hung storage could hold. */
 const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/uptime)$/;
-/** Result of a call that is left to the ordinary files. */
+/** The result of a call that must fall back to regular file access. */
 const UNUSUAL = Symbol('unusual');
 
 /**
- * Whatever is unusual goes to `files`, which have the words for it: errors, links, long files, and everything where
- * `folder` is on a disk.
+ * Unusual cases fall back to `files`, which produces the proper error messages: errors, links, large files, and all
+ * calls if the directory is on a disk.
  */
-export function memoryFiles(files: Files, folder: string): Files {
-  /** Asked of the folder, not before somebody has made it. */
+export function memoryFiles(files: Files, directory: string): Files {
+  /** Determined lazily, because the directory may not exist yet. */
   let isMemory: boolean | undefined;
-  /** Writes that were left to `files` and are not over: a later one must not overtake them. */
+  /** The number of writes pending in `files`. A later write must not overtake them. */
   let writing = 0;
 
   function isInMemory(path: string): boolean {
-    if (!path.startsWith(`${folder}/`)) return KERNEL.test(path);
-    isMemory ??= statfsSync(folder).type === TMPFS_MAGIC;
+    if (!path.startsWith(`${directory}/`)) return KERNEL.test(path);
+    isMemory ??= statfsSync(directory).type === TMPFS_MAGIC;
     return isMemory;
   }
 
-  async function atOnce<T>(
+  async function trySync<T>(
     path: string,
     work: () => T | typeof UNUSUAL,
     otherwise: () => Promise<T>,
   ): Promise<T> {
     try {
       const result = isInMemory(path) ? work() : UNUSUAL;
-      // A thousand looks that each begin the next one must let heartbeats leave in between.
+      // Yield to the event loop, so that a long chain of calls cannot starve heartbeats.
       if (result !== UNUSUAL) return await nextTurn(result);
     } catch {
-      // The ordinary call meets the error again.
+      // The regular call encounters the same error and reports it.
     }
     return otherwise();
   }
 
   function writeInTurn(path: string, data: Uint8Array, mode: number): Promise<void> {
-    if (!path.startsWith(`${folder}/`)) return files.writeDurably(path, data, mode);
+    if (!path.startsWith(`${directory}/`)) return files.writeDurably(path, data, mode);
     writing += 1;
     return files.writeDurably(path, data, mode).finally(() => {
       writing -= 1;
@@ -72,43 +72,43 @@ export function memoryFiles(files: Files, folder: string): Files {
   return {
     ...files,
     read: (path) =>
-      atOnce(
+      trySync(
         path,
         () => read(path),
         () => files.read(path),
       ),
     stat: (path) =>
-      atOnce(
+      trySync(
         path,
         () => stat(path),
         () => files.stat(path),
       ),
     list: (path) =>
-      atOnce(
+      trySync(
         path,
         () => readdirSync(path),
         () => files.list(path),
       ),
     makeFolder: (path, mode) =>
-      atOnce(
+      trySync(
         path,
-        () => (look(path)?.isDirectory() ? undefined : UNUSUAL),
+        () => (lstat(path)?.isDirectory() ? undefined : UNUSUAL),
         () => files.makeFolder(path, mode),
       ),
     remove: (path) =>
-      atOnce(
+      trySync(
         path,
-        () => (writing > 0 ? UNUSUAL : look(path) && unlinkSync(path)),
+        () => (writing > 0 ? UNUSUAL : lstat(path) && unlinkSync(path)),
         () => files.remove(path),
       ),
     rotate: (path, limit) =>
-      atOnce(
+      trySync(
         path,
-        () => (isWithin(look(path), limit) ? false : UNUSUAL),
+        () => (isWithin(lstat(path), limit) ? false : UNUSUAL),
         () => files.rotate(path, limit),
       ),
     writeDurably: (path, data, mode = 0o600) =>
-      atOnce(
+      trySync(
         path,
         () => (writing > 0 || data.length > SHORT ? UNUSUAL : replace(path, data, mode)),
         () => writeInTurn(path, data, mode),
@@ -116,7 +116,7 @@ export function memoryFiles(files: Files, folder: string): Files {
   };
 }
 
-function look(path: string): Stats | undefined {
+function lstat(path: string): Stats | undefined {
   return lstatSync(path, { throwIfNoEntry: false });
 }
 
@@ -125,17 +125,17 @@ function isWithin(found: Stats | undefined, bytes: number): boolean {
 }
 
 function read(path: string): Uint8Array | undefined | typeof UNUSUAL {
-  const found = look(path);
+  const found = lstat(path);
   if (found === undefined) return undefined;
   return isWithin(found, SHORT) ? readFileSync(path) : UNUSUAL;
 }
 
 function stat(path: string): FileStat | undefined | typeof UNUSUAL {
-  const found = look(path);
+  const found = lstat(path);
   return found?.isSymbolicLink() ? UNUSUAL : found && asFileStat(found);
 }
 
-/** As whole as on a disk, wherever the daemon is killed; an fsync does nothing in memory. */
+/** Atomic like a write to disk, even if the daemon is killed. fsync is omitted because it has no effect in memory. */
 function replace(path: string, data: Uint8Array, mode: number): void {
   const temporary = `${path}.tmp`;
   const fd = openSync(temporary, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, mode);

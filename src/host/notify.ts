@@ -1,4 +1,4 @@
-/** The real Notify: tells systemd by its own tool, since unix datagrams are not in node's core (sd_notify(3)). */
+/** The real Notify. Uses systemd-notify, because Node has no built-in Unix datagram sockets (sd_notify(3)). */
 import type { CommandOutcome, Commands, Log, Notify } from '#src/host/ports.ts';
 
 export interface NotifyOptions {
@@ -8,24 +8,24 @@ export interface NotifyOptions {
   readonly commands: Commands;
   readonly log: Log;
   /**
-   * False for a program without the right to have another process speak in its name (CAP_SYS_ADMIN): systemd then has to read
-   * the message before the tool ends, or it can't tell whose it is.
+   * False for a program that lacks CAP_SYS_ADMIN, which another process needs to send on its behalf. systemd must then
+   * read the message before the tool exits, or it cannot identify the sender.
    */
   readonly lendsPid?: boolean;
 }
 
-/** Timeout of a call: on a starved host the tool needs seconds. Well below WatchdogSec and TimeoutStartSec. */
+/** The tool can take seconds on an overloaded host. This timeout is well below WatchdogSec and TimeoutStartSec. */
 const CALL_TIMEOUT_MS = 20_000;
-/** Tries for a message that nothing repeats, unlike the watchdog's. */
+/** Attempts for one-time messages. Watchdog messages are repeated anyway. */
 const TRIES = 4;
 const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Calls reach systemd in order. A call that fails is logged once; systemd's own timeouts then decide. */
+/** Calls reach systemd in order. A failure is logged once, and systemd's own timeouts then apply. */
 export function createNotify(options: NotifyOptions): Notify {
   const { env, pid, commands, log } = options;
   const socket = env['NOTIFY_SOCKET'];
   let last: Promise<void> = Promise.resolve();
-  // Without --no-block the tool waits up to 5 s for systemd's answer. With --pid the message counts as the daemon's.
+  // Without --no-block, the tool waits up to 5 s for systemd. With --pid, the message is attributed to the daemon.
   let flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
   let beating = false;
   let complained = false;
@@ -41,7 +41,7 @@ export function createNotify(options: NotifyOptions): Notify {
     if (socket === undefined || socket === '') return;
     let outcome = await call(assignments);
     if (outcome.kind === 'exited' && outcome.code !== 0 && outcome.stderr.includes('no-block')) {
-      // Before systemd 246 the tool neither waits nor knows the option.
+      // Before systemd 246, the tool neither waits nor supports the option.
       flags = flags.filter((flag) => flag !== '--no-block');
       outcome = await call(assignments);
     }
@@ -50,7 +50,7 @@ export function createNotify(options: NotifyOptions): Notify {
     }
     if ((outcome.kind === 'exited' && outcome.code === 0) || complained) return;
     complained = true;
-    log.warn({ outcome }, 'systemd-notify failed; systemd does not hear of this daemon');
+    log.warn({ outcome }, 'systemd-notify failed; systemd is not receiving notifications from this daemon');
   };
   const inOrder = (...assignments: readonly string[]): void => {
     last = last.then(() => send(assignments, TRIES));
@@ -60,7 +60,7 @@ export function createNotify(options: NotifyOptions): Notify {
     ready: () => inOrder('READY=1'),
     status: (text) => inOrder(`STATUS=${text.replaceAll(/\s+/g, ' ')}`),
     watchdog: () => {
-      // This message does not queue behind others, and never piles up: the next one comes soon.
+      // This message bypasses the queue and is skipped while one is pending, because the next one follows soon.
       if (beating) return;
       beating = true;
       void send(['WATCHDOG=1'], 1).finally(() => {
@@ -68,13 +68,13 @@ export function createNotify(options: NotifyOptions): Notify {
       });
     },
     stopping: () => inOrder('STOPPING=1'),
-    // The time is what Type=notify-reload asks for; Type=notify ignores it.
+    // Type=notify-reload requires the timestamp, and Type=notify ignores it.
     reloading: () => inOrder('RELOADING=1', `MONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`),
     watchdogInterval: watchdogInterval(env, pid),
   };
 }
 
-/** Interval of the watchdog's messages: a third of what systemd allows; sd_watchdog_enabled(3) advises half. */
+/** Returns a third of systemd's watchdog timeout. sd_watchdog_enabled(3) recommends half. */
 function watchdogInterval(env: NotifyOptions['env'], pid: number): number | undefined {
   const micros = Number(env['WATCHDOG_USEC']);
   const forPid = env['WATCHDOG_PID'];

@@ -1,65 +1,65 @@
 /**
- * Keeps the files that commands write to small, for as long as anybody has them.
+ * Keeps command output files small for as long as any process has them open.
  *
- * A service that an init script started often has the script's output for its life. It must neither fill the memory nor
- * be harmed: a pipe that ends with the script, or with this daemon, would kill it by SIGPIPE at its next line, and
- * RLIMIT_FSIZE would hold for its database, too. So it goes on writing to its file, which is cut again and again. Files
- * of an earlier daemon are found by the first look at what the processes of this host have open.
+ * A service started by an init script often inherits the script's output for its whole life. That output must not fill
+ * the memory, and limiting it must not harm the service. A pipe that closes with the script or this daemon would kill
+ * the service with SIGPIPE, and RLIMIT_FSIZE would also apply to its database. The service therefore keeps writing to a
+ * file that is truncated periodically. The first scan of open files also finds those left by an earlier daemon.
  */
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, readlinkSync } from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type Millis, OUTPUT_LIMIT } from '#src/host/ports.ts';
 import { pids, readProcess } from '#src/host/process-table.ts';
 
-/** An open file that has no name any more; `name` is the one it had. */
+/** An open, unlinked file. `name` is its former name. */
 export interface OutputFile {
   readonly fd: number;
   readonly name: string;
 }
 
 export interface OutputKeeper {
-  /** Knows of a file that is opened before anybody writes to it. */
+  /** Registers a file that is open but has no writer yet. */
   reserve(file: OutputFile): void;
-  /** Adds a file when its command begins. */
+  /** Adds a file when its command starts. */
   add(file: OutputFile): void;
-  /** The command of the file is over: it is closed as soon as nobody else has it. */
+  /** Marks the file's command as finished. The file is closed once no other process has it open. */
   release(file: OutputFile): void;
-  /** Whether the file of that name is still open here, though its command is over. */
+  /** Whether the file is still open here although its command has finished. */
   holds(name: string): boolean;
 }
 
 const OUTPUT_NAME = /\/(picket-[0-9a-f]{18}) \(deleted\)$/;
-/** Size to which a file is cut. */
+/** The size to which a file is truncated. */
 const KEEP_BYTES = OUTPUT_LIMIT / 2;
 const CUT_RUNNING_ABOVE = 16 * OUTPUT_LIMIT;
 const CUT_LEFT_ABOVE = 2 * OUTPUT_LIMIT;
 /**
- * Pause between two cuts. A program can write gigabytes a second, so this pause bounds the memory that it takes. It is
- * short when a command begins and after a cut, and grows while nothing is to be cut.
+ * The pause between truncations. A program can write gigabytes per second, so this pause bounds its memory use. The
+ * pause is short after a command starts or a file is truncated, and grows while there is nothing to truncate.
  */
 const SHORTEST_PAUSE_MS = 10;
 const LONGEST_PAUSE_MS = 50;
-/** Number of files released since the last look after which the next one comes at once. */
+/** The number of released files that triggers an immediate scan. */
 const MANY = 500;
-/** Descriptors to look at: an inherited stream is at one of the first; a busy server has thousands of others. */
+/** The descriptors to scan. Inherited streams have low numbers, and a busy server has thousands of others. */
 const FIRST_DESCRIPTORS = Array.from({ length: 20 }, (_, fd) => fd);
-/** Processes looked at in one turn: heartbeats leave in between. */
+/** The number of processes scanned per event loop turn, so that heartbeats can be sent in between. */
 const SLICE = 20;
 
-/** `lookEvery`: the pause between two looks at who has the files that are left. */
-export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
+/** `scanInterval` is the time between scans for processes that still have released files open. */
+export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
   const reserved = new Set<OutputFile>();
   const running = new Set<OutputFile>();
   const left = new Map<string, OutputFile>();
-  /** Processes without such a file at the last look, by pid and start: they get none later, as files are inherited. */
+  /** Processes without such a file at the last scan, by PID and start time. They cannot inherit one later. */
   let without = new Set<string>();
   let timer: NodeJS.Timeout | undefined;
   let pause: Millis = SHORTEST_PAUSE_MS;
-  let lookAt = 0;
-  /** Time at which the files that are left are cut next. */
+  let scanAt = 0;
+  /** When the released files are next truncated. */
   let leftAt = 0;
-  let looking = false;
-  /** Number of files released since the last look. */
+  let scanning = false;
+  /** The number of files released since the last scan. */
   let more = 0;
 
   function schedule(next: Millis): void {
@@ -74,12 +74,12 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
     let cut = false;
     for (const { fd } of running) cut = cutAbove(fd, CUT_RUNNING_ABOVE) || cut;
     if (performance.now() >= leftAt) cut = cutLeft() || cut;
-    if (left.size > 0 && !looking && (performance.now() >= lookAt || more > MANY)) look();
+    if (left.size > 0 && !scanning && (performance.now() >= scanAt || more > MANY)) scan();
     if (running.size + left.size > 0)
       schedule(cut ? SHORTEST_PAUSE_MS : Math.min(2 * pause, LONGEST_PAUSE_MS));
   }
 
-  /** Their pause does not get short by new commands: while many are started, hundreds are left, and nobody writes there. */
+  /** New commands do not shorten this pause, because a burst of starts leaves hundreds of idle released files. */
   function cutLeft(): boolean {
     let cut = false;
     for (const { fd } of left.values()) cut = cutAbove(fd, CUT_LEFT_ABOVE) || cut;
@@ -87,18 +87,18 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
     return cut;
   }
 
-  function look(): void {
-    looking = true;
+  function scan(): void {
+    scanning = true;
     more = 0;
     const over = (): void => {
-      lookAt = performance.now() + lookEvery;
-      looking = false;
+      scanAt = performance.now() + scanInterval;
+      scanning = false;
     };
-    // Without a free descriptor no process can be looked at: the next look will do it.
-    sortOut().then(over, over);
+    // The scan fails if there is no free descriptor. The next scan retries.
+    scanProcesses().then(over, over);
   }
 
-  async function sortOut(): Promise<void> {
+  async function scanProcesses(): Promise<void> {
     const before = [...left.values()];
     const had = new Set<string>();
     const clean = new Set<string>();
@@ -131,13 +131,13 @@ export function createOutputKeeper(lookEvery: Millis): OutputKeeper {
     add: (file) => {
       reserved.delete(file);
       running.add(file);
-      // A short pause that has begun goes on, however many commands come.
+      // Do not restart a short pause that is already running, regardless of how many commands start.
       if (timer === undefined || pause > SHORTEST_PAUSE_MS) schedule(SHORTEST_PAUSE_MS);
     },
     release: (file) => {
       if (reserved.delete(file)) closeSync(file.fd);
       if (!running.delete(file)) return;
-      if (left.size === 0 && !looking) lookAt = performance.now() + lookEvery;
+      if (left.size === 0 && !scanning) scanAt = performance.now() + scanInterval;
       left.set(file.name, file);
       more += 1;
     },
@@ -151,7 +151,7 @@ function cutAbove(fd: number, limit: number): boolean {
   return true;
 }
 
-/** Outputs of commands that a process has open. */
+/** The command output files that a process has open. */
 function outputsOf(pid: number): readonly { readonly name: string; readonly path: string }[] {
   return FIRST_DESCRIPTORS.flatMap((fd) => {
     const path = `/proc/${pid}/fd/${fd}`;
@@ -164,11 +164,11 @@ function linkOf(path: string): string {
   try {
     return readlinkSync(path);
   } catch {
-    return ''; // none, or the process has ended
+    return ''; // The descriptor is closed, or the process has exited.
   }
 }
 
-/** Opens the file behind a link in /proc if it is ours and has no name: the link's text may be anybody's invention. */
+/** Opens the file behind a /proc link only if it is ours and is unlinked, because the link text can be forged. */
 function reopen(path: string): number | undefined {
   try {
     const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
@@ -176,7 +176,7 @@ function reopen(path: string): number | undefined {
     if (nlink === 0 && uid === process.getuid?.() && mode === (constants.S_IFREG | 0o600)) return fd;
     closeSync(fd);
   } catch {
-    // The process has closed the file in the meantime.
+    // The process has already closed the file.
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Folders of the system's own disk, of memory and of the kernel, without which no host works. All else may be on storage that hangs, also
- * /usr/local and libvirt's images. So may the kernel's files about its NFS server.
+ * Directories on the system disk, in memory or in the kernel, without which the host cannot run. Any other path may be
+ * on storage that hangs, including /usr/local and libvirt's images. The kernel's NFS server files can hang too.
  */
 const OWN =
   /^\/(usr\/(?!local\/)|bin\/|sbin\/|lib\w*\/|etc\/|run\/|tmp\/|dev\/|sys\/|proc\/(?!fs\/)|var\/(log|lib\/picket)\/)/;

@@ -1,13 +1,13 @@
 /**
- * The only doors through which time, chance, the network, processes and disks enter Picket.
+ * The only interfaces through which Picket accesses time, randomness, the network, processes and disks.
  *
- * Everything above src/host sees these interfaces and nothing else of the outside world, so the same code runs in the
- * daemon (src/host/*.ts) and over a simulated world. Each module is handed only the ports it needs.
+ * Code above src/host reaches the outside world only through these interfaces, so the same code runs in the daemon
+ * (src/host/*.ts) and in the simulator. Each module receives only the ports that it needs.
  */
 
 import type { LockManager } from './lock-port.ts';
 
-/** Milliseconds. Monotonic where it comes from `Clock.now`, since 1970 where it comes from `Clock.wall`. */
+/** Milliseconds: monotonic from `Clock.now`, or since 1970 from `Clock.wall`. */
 export type Millis = number;
 
 export type Cancel = () => void;
@@ -25,13 +25,13 @@ export { LED_BY_OTHERS, type LockManager, type LockspaceEvent } from './lock-por
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; never jumps with the wall clock. Use it for every decision. */
   now(): Millis;
-  /** Wall-clock milliseconds since 1970. For showing and recording only; never for deciding. */
+  /** Wall-clock milliseconds since 1970. Use it only for display and records, never for decisions. */
   wall(): Millis;
   /** Calls `fn` once, `delay` ms from now (not before); the returned function cancels it. */
   after(delay: Millis, fn: () => void): Cancel;
 }
 
-/** Resolves after `delay` ms, or when `cancel` is aborted. Never rejects, so that an operation has one way out. */
+/** Resolves after `delay` ms, or when `cancel` is aborted. Never rejects, so that callers have a single exit path. */
 export function pause(clock: Clock, delay: Millis, cancel?: AbortSignal): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   if (cancel?.aborted === true) {
@@ -61,8 +61,8 @@ export interface Address {
 
 export interface Datagrams {
   /**
-   * Binds a UDP socket. Rejects with HostError when the address can't be bound. Later socket errors go to `failed`.
-   * `refused` is called when the kernel at an address answers that nothing listens there.
+   * Binds a UDP socket. Rejects with HostError if the address cannot be bound. Later socket errors go to `failed`.
+   * `refused` is called when the remote kernel reports that the port is closed.
    */
   open(
     local: Address,
@@ -80,7 +80,7 @@ export interface DatagramSocket {
 
 /** Reliable, ordered, encrypted byte frames between two nodes that hold the same key (TCP with TLS-PSK). */
 export interface Sessions {
-  /** `accept` is called after a handshake that proved a key that `psks` gives then. Rejects with HostError. */
+  /** Calls `accept` after a peer authenticates with one of the current `psks`. Rejects with HostError. */
   listen(
     local: Address,
     psks: () => readonly Psk[],
@@ -104,9 +104,9 @@ export interface Connection {
   readonly remote: Address;
   /** Queues one frame (at most FRAME_LIMIT bytes). After close it does nothing. */
   send(frame: Uint8Array): void;
-  /** Must be set once, right after the connection was handed over; frames that came earlier are delivered then. */
+  /** Must be called once, as soon as the connection is received. Earlier frames are delivered at that point. */
   onFrame(receive: (frame: Uint8Array) => void): void;
-  /** Called once, with the reason in words. */
+  /** The callback is called once, with a readable reason. */
   onClose(closed: (reason: string) => void): void;
   close(): void;
 }
@@ -124,7 +124,7 @@ export interface Command {
   readonly input?: string;
   /** After this many ms the whole process group is killed (TERM, then KILL). */
   readonly timeout: Millis;
-  /** Called with the process group as soon as the command runs, so that it can be noted on disk. */
+  /** Called with the process group as soon as the command starts, so that it can be recorded on disk. */
   readonly started?: (process: ProcessId) => void;
 }
 
@@ -136,14 +136,14 @@ export type CommandOutcome =
   /** `missing`: the program, or its interpreter, does not exist. */
   | { readonly kind: 'not-started'; readonly reason: string; readonly missing?: true };
 
-/** A process that can be told from a later one with the same pid. */
+/** Identifies a process, and distinguishes it from a later one with the same PID. */
 export interface ProcessId {
   readonly pid: number;
   /** Start time in clock ticks since boot (/proc/PID/stat, field 22). */
   readonly startTicks: number;
 }
 
-/** An absolute path, or a name looked up in env.PATH; the environment is all there is, nothing is inherited. */
+/** `file` is an absolute path or a name in env.PATH. `env` is the complete environment, and nothing is inherited. */
 export type Program = Pick<Command, 'file' | 'args' | 'env'>;
 
 export interface LaunchSpec extends Program {
@@ -152,25 +152,25 @@ export interface LaunchSpec extends Program {
   readonly log: string;
 }
 
-/** A connection to a service of this host. */
+/** A connection to a local service. */
 export interface LocalStream {
-  /** Sends bytes; does nothing after the end. */
+  /** Does nothing after the connection is closed. */
   send(bytes: Uint8Array): void;
-  /** Ends the connection; nothing more is heard of it. */
+  /** Closes the connection. No further callbacks are made. */
   end(): void;
 }
 
 export interface Commands {
   /**
-   * Runs a command to its end in its own process group. Never rejects for anything the command or the system does.
-   * Output is kept up to OUTPUT_LIMIT bytes a stream. A daemon that the command leaves behind does not delay it.
+   * Runs a command to completion in its own process group. Never rejects for command or system errors. Up to OUTPUT_LIMIT
+   * bytes are kept per stream. A daemon that the command leaves behind does not delay the result.
    */
   run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome>;
   /**
-   * Runs a program that reports without an end, in its own process group: `line` gets each line of its standard output.
-   * It ends with this daemon, however that ends, or by the returned function. When it ends otherwise or can't start,
-   * `ended` is called once, with the reason in words, and never before this returns. After exit code 0, its `warning`
-   * is the last line of standard error, which may be empty.
+   * Runs a long-lived program in its own process group, and passes each line of its standard output to `line`. The
+   * program is killed when this daemon exits for any reason, or when the returned function is called. If it exits on its
+   * own or cannot start, `ended` is called once, asynchronously, with a readable reason. After exit code 0, `warning` is
+   * the last line of standard error, which may be empty.
    */
   follow(
     program: Program,
@@ -178,25 +178,25 @@ export interface Commands {
     ended: (how: string, warning?: string) => void,
   ): Cancel;
   /**
-   * Connects to a service of this host at its socket. When the connection ends otherwise than by `end`, or nobody
-   * listens there, `ended` is called once, with the reason in words, and never before this returns.
+   * Connects to the Unix socket of a local service. If the connection fails, or is closed other than by `end`, `ended` is
+   * called once, asynchronously, with a readable reason.
    */
-  dial(path: string, hear: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
-  /** Starts a program in its own process group; it outlives this daemon. Rejects with HostError if it can't start. */
+  dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
+  /** Starts a program that outlives this daemon, in its own process group. Rejects with HostError if it cannot start. */
   launch(spec: LaunchSpec, exited?: (how: string, code?: number) => void): Promise<ProcessId>;
   /** Whether exactly that process (not a later one with its pid) is alive and not a zombie. */
   alive(process: ProcessId): boolean;
-  /** Whether any process of its group, the leader or one it left behind, still lives (zombies do not count). */
+  /** Whether any process in its group is still running, even if the leader has exited. Zombies are ignored. */
   groupAlive(process: ProcessId): boolean;
   /** Signals the whole process group; false if it is gone. */
   signalGroup(process: ProcessId, signal: 'SIGTERM' | 'SIGKILL'): boolean;
 }
 
-/** A shell on this host or another one that stays open, so that several scripts need one login. */
+/** A persistent local or remote shell, so that several scripts need only one login. */
 export interface Shell {
   /**
-   * Runs lines of sh with an empty standard input. Rejects with HostError when the shell has ended, with the reason in its
-   * own words, or has no answer within `timeout` ms: it is closed then.
+   * Runs a sh script with empty standard input. Rejects with HostError if the shell has exited, quoting its error output.
+   * Also rejects, and closes the shell, if there is no response within `timeout` ms.
    */
   run(lines: string, timeout: Millis): Promise<ShellAnswer>;
   close(): void;
@@ -212,28 +212,28 @@ export const OUTPUT_LIMIT = 256 * 1024;
 
 export interface Files {
   /**
-   * Reads a whole file; undefined when there is none. Rejects with HostError for everything else, also for a device or
-   * a named pipe, and for more than 64 MiB. Standard input may be read.
+   * Reads a whole file, or returns undefined if it does not exist. Rejects with HostError for any other failure, and for
+   * devices, named pipes and files over 64 MiB. Standard input can be read.
    */
   read(path: string): Promise<Uint8Array | undefined>;
   /**
-   * Replaces the file so that a crash at any instant leaves the old or the new content: temporary name, fsync, rename,
-   * fsync of the folder. Resolves when it is on the disk; rejects with HostError (no space, read-only ...).
+   * Replaces the file atomically: write to a temporary name, fsync, rename, and fsync the directory. Resolves when the
+   * data is on disk. Rejects with HostError, for example if the disk is full or read-only.
    */
   writeDurably(path: string, data: Uint8Array, mode?: number): Promise<void>;
   /** Appends; with `sync` it is on the disk when this resolves. */
   append(path: string, data: Uint8Array, options: { readonly sync: boolean }): Promise<void>;
-  /** Renames within a folder; used to keep a corrupt file aside. */
+  /** Renames a file within a directory. Used to set a corrupt file aside. */
   rename(from: string, to: string): Promise<void>;
   /**
-   * When the file has more than `limit` bytes: moves them to PATH.1, of a much longer one the last lines, and empties
-   * it. Programs that append to it can go on. True when it did. Rejects with HostError.
+   * If the file exceeds `limit` bytes, copies it to PATH.1 (only the last lines of a much larger file) and truncates it.
+   * Programs that append to it can continue. Returns whether it was rotated. Rejects with HostError.
    */
   rotate(path: string, limit: number): Promise<boolean>;
-  /** Removes a file; nothing happens when it is absent. */
+  /** Removes a file, if it exists. */
   remove(path: string): Promise<void>;
-  list(folder: string): Promise<readonly string[]>;
-  /** Makes the folder and its parents. */
+  list(directory: string): Promise<readonly string[]>;
+  /** Creates the directory and its parents. */
   makeFolder(path: string, mode?: number): Promise<void>;
   stat(path: string): Promise<FileStat | undefined>;
 }
@@ -246,45 +246,44 @@ export interface FileStat {
   readonly kind: 'file' | 'folder' | 'other';
 }
 
-/** Facts about this host that the kernel knows. */
+/** Information about this host from the kernel. */
 export interface Kernel {
   /** A new value after every boot; 32 lower-case hex digits. */
   bootId(): string;
-  /** Whether the interface that holds this address has a carrier; undefined when it can't be told. */
+  /** Whether the interface with this address has carrier. Undefined if that cannot be determined. */
   carrier(address: string): boolean | undefined;
-  /** Bytes of the longest packet that the interface with this address lets out; undefined when it can't be told. */
+  /** The MTU of the interface with this address, in bytes. Undefined if it cannot be determined. */
   mtu(address: string): number | undefined;
 }
 
 /** The hardware watchdog of this host: once open, it resets the host unless it is fed in time. */
 export interface Watchdogs {
   /**
-   * Opens the watchdog, which feeds it once, with that timeout (whole seconds). `running`: it may run already, with
-   * services under its care, so it is taken as it is: its timeout stays, and it is never stopped in between. Rejects
-   * with HostError: ENOENT (no such device), EBUSY (another program holds it), EINVAL (it does not take the timeout)
-   * ...
+   * Opens the watchdog with that timeout (whole seconds) and feeds it once. With `running`, the watchdog may already be
+   * protecting services, so it keeps its timeout and is never stopped. Rejects with HostError, including ENOENT (no such
+   * device), EBUSY (held by another program) and EINVAL (unsupported timeout).
    */
   open(device: string, timeout: Millis, running: boolean): Promise<Watchdog>;
 }
 
 export interface Watchdog {
-  /** Name that the driver gives itself. */
+  /** The name that the driver reports. */
   readonly identity: string;
-  /** Timeout that the device really has. */
+  /** The device's actual timeout. */
   readonly timeout: Millis;
-  /** The watchdog is a plain file outside /dev, which resets nothing by itself. */
+  /** The watchdog is a plain file outside /dev, and cannot reset anything. */
   readonly isFile: boolean;
-  /** The timer is that of the host's BMC, where other nodes can read it. A plain file may stand for one. */
+  /** The timer runs in the host's BMC, where other nodes can read it. A plain file can simulate this. */
   readonly isBmc: boolean;
-  /** The watchdog can't be stopped: a host that closes it is reset. */
+  /** The watchdog cannot be stopped, so closing it leads to a reset. */
   readonly nowayout: boolean;
-  /** Feeds the watchdog before this returns. Throws HostError. */
+  /** Feeds the watchdog synchronously. Throws HostError. */
   feed(): void;
-  /** `disarm`: the watchdog stops, if it can; else it goes on, and resets the host unless it is reopened in time. */
+  /** With `disarm`, stops the watchdog if possible. Otherwise it resets the host unless it is reopened in time. */
   close(disarm: boolean): void;
 }
 
-/** Messages to the service manager (systemd). Fire and forget; nothing is sent when it did not ask for any. */
+/** Notifications to systemd. They are fire and forget, and are sent only if systemd requested them. */
 export interface Notify {
   ready(): void;
   /** Shows a line in `systemctl status`. */
@@ -293,22 +292,22 @@ export interface Notify {
   watchdog(): void;
   stopping(): void;
   reloading(): void;
-  /** Milliseconds between two calls of `watchdog`; undefined when no watchdog is wanted. */
+  /** Milliseconds between calls to `watchdog`. Undefined if systemd's watchdog is disabled. */
   readonly watchdogInterval: Millis | undefined;
 }
 
 /** HTTP requests to addresses outside the cluster. */
 export interface Webhooks {
-  /** Sends JSON by POST; redirects are not followed, and what is answered is not read. Never rejects; settles within `timeout` ms. */
+  /** Posts JSON without following redirects or reading the response body. Never rejects, and settles within `timeout`. */
   post(url: string, body: string, timeout: Millis): Promise<PostOutcome>;
 }
 
 export type PostOutcome =
   | { readonly kind: 'answered'; readonly status: number }
-  /** Reason in one line; never holds the URL. */
+  /** A one-line reason that never contains the URL. */
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** All ports of one host, to be handed out piecemeal: a module takes only those it needs. */
+/** All ports of one host. Each module receives only the ones that it needs. */
 export interface Host {
   readonly clock: Clock;
   readonly random: Random;
@@ -338,7 +337,7 @@ export const NO_LOG: Log = { debug: drop, info: drop, warn: drop, error: drop, c
 
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** An error of the system: no such file, no space, address in use. `code` is the system's (ENOENT, ENOSPC ...). */
+/** A system error, such as a missing file or a full disk. `code` is the errno name, such as ENOENT or ENOSPC. */
 export class HostError extends Error {
   override readonly name = 'HostError';
   readonly code: string;

@@ -1,4 +1,4 @@
-/** Reads /proc to tell processes apart, for Commands: a pid alone may belong to a later process. */
+/** Identifies processes through /proc, because a PID alone may have been reused. */
 import { readdirSync, readFileSync } from 'node:fs';
 import type { ProcessId } from '#src/host/ports.ts';
 
@@ -9,15 +9,15 @@ interface ProcessLine {
   readonly startTicks: number;
 }
 
-/** Reads the facts of a process; undefined when there is none. Format: proc(5), /proc/PID/stat. */
+/** Parses /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
 export function readProcess(pid: number): ProcessLine | undefined {
   let text: string;
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1');
   } catch {
-    return undefined; // it ended, before the opening or during the read
+    return undefined; // The process exited before or during the read.
   }
-  // Field 2, the name, may hold blanks and parentheses: count from the last parenthesis, where field 3 begins.
+  // Field 2, the name, may contain spaces and parentheses, so count from the last parenthesis, where field 3 begins.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return { state: fields[0] ?? 'X', group: Number(fields[2]), startTicks: Number(fields[19]) };
 }
@@ -33,8 +33,8 @@ export function processAlive(process: ProcessId): boolean {
 }
 
 /**
- * Whether any member of the group led by `leader` runs. The kernel gives a pid away only when no group carries its
- * number, so a later process with the leader's pid proves that the group is gone.
+ * Whether any member of the group led by `leader` is running. The kernel reuses a PID only when no group has that ID,
+ * so a later process with the leader's PID proves that the group is gone.
  */
 export function groupAlive(leader: ProcessId): boolean {
   const line = readProcess(leader.pid);
@@ -47,17 +47,17 @@ export function groupAlive(leader: ProcessId): boolean {
   });
 }
 
-/** Sends the signal to every member of the group; false when none of them lives or none may be signalled. */
+/** Signals every member of the group. Returns false if none is running or none can be signaled. */
 export function signalGroup(leader: ProcessId, signal: 'SIGTERM' | 'SIGKILL'): boolean {
   if (!groupAlive(leader)) return false;
   try {
     return process.kill(-leader.pid, signal);
   } catch {
-    return false; // it ended in between
+    return false; // The group exited after the check.
   }
 }
 
-/** Whether the group exists, be it of zombies only. */
+/** Whether the group exists, even if it contains only zombies. */
 function groupExists(group: number): boolean {
   try {
     return process.kill(-group, 0);
@@ -66,7 +66,7 @@ function groupExists(group: number): boolean {
   }
 }
 
-/** Pids of all processes that this one can see. */
+/** The PIDs of all visible processes. */
 export function pids(): readonly number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))

@@ -1,4 +1,4 @@
-/** All ports of the real host, made in one place, for the daemon. */
+/** Creates all ports of the real host for the daemon. */
 import { answeringFiles } from '#src/host/answering-files.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -18,17 +18,17 @@ import { createWebhooks } from '#src/host/webhooks.ts';
 
 export interface HostOptions {
   readonly logLevel: LogLevel;
-  /** File with a boot id of the node's own, for nodes that share a kernel. */
+  /** A file with a per-node boot ID, for nodes that share a kernel. */
   readonly bootIdFile?: string;
-  /** Folder of what a boot empties. */
+  /** The runtime directory, which is emptied at boot. */
   readonly runFolder?: string;
-  /** A watchdog in place of the one that is asked for. */
+  /** Overrides the configured watchdog device. */
   readonly watchdog?: string;
   /** See NotifyOptions. */
   readonly lendsPid?: boolean;
 }
 
-/** Makes all ports. Starts nothing and binds nothing; throws nothing. */
+/** Does not start or bind anything, and never throws. */
 export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
   void preloadSpawn();

@@ -1,4 +1,4 @@
-/** The real Sessions: TCP with TLS 1.2 and a pre-shared key (RFC 5489); who does not hold the key gets nowhere. */
+/** The real Sessions: TCP with TLS 1.2 and a pre-shared key (RFC 5489). Peers without the key are rejected. */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
@@ -14,7 +14,7 @@ import {
   type Sessions,
 } from '#src/host/ports.ts';
 
-/** Forward secret and authenticated; TLS 1.3 offers a pre-shared key only through resumption, which node lacks. */
+/** Authenticated, with forward secrecy. TLS 1.3 supports pre-shared keys only through resumption, which Node lacks. */
 const TLS = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   minVersion: 'TLSv1.2',
@@ -56,7 +56,7 @@ function listen(
     accept(createConnection(socket, { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }));
   });
   return new Promise((resolve, reject) => {
-    // An error while it listens: a connection could not be taken, for lack of memory for example. The next one may be.
+    // After startup, an error only means that one connection was not accepted, for example for lack of memory.
     server.on('error', (error) => reject(listenError(error, local)));
     server.listen({ host: local.host, port: local.port, exclusive: true }, () => {
       resolve({
@@ -71,29 +71,29 @@ function listen(
 
 function dial(localHost: string, remote: Address, psk: Psk, timeout: Millis): Promise<Connection> {
   return new Promise((resolve, reject) => {
-    // localAddress is passed on to the TCP socket, though the types of tls do not know it.
+    // localAddress is passed on to the TCP socket, although the tls type definitions omit it.
     const options: ConnectionOptions & { readonly localAddress: string } = {
       ...TLS,
       host: remote.host,
       port: remote.port,
       localAddress: localHost,
       pskCallback: () => ({ identity: psk.identity, psk: psk.key }),
-      // The key proves who the peer is; there is no certificate to look at.
+      // The key authenticates the peer, so there is no certificate to check.
       checkServerIdentity: () => undefined,
     };
     const socket = connect(options);
-    const give = (error: HostError): void => {
+    const fail = (error: HostError): void => {
       clearTimeout(timer);
       socket.destroy();
       reject(error);
     };
     const timer = setTimeout(
-      () => give(dialError('ETIMEDOUT', remote, `no answer within ${timeout} ms`)),
+      () => fail(dialError('ETIMEDOUT', remote, `timed out after ${timeout} ms`)),
       timeout,
     );
-    const failed = (error: Error): void => give(describeDial(error, remote));
+    const failed = (error: Error): void => fail(describeDial(error, remote));
     const closed = (): void =>
-      give(dialError('ECONNRESET', remote, 'the other side closed it during the handshake'));
+      fail(dialError('ECONNRESET', remote, 'the peer closed the connection during the handshake'));
     socket.once('error', failed);
     socket.once('close', closed);
     socket.once('secureConnect', () => {
@@ -116,18 +116,18 @@ function dialError(code: string, remote: Address, why: string): HostError {
 
 function describeDial(error: Error, remote: Address): HostError {
   const code = errorCode(error);
-  // Alerts of the other side: it could not decrypt our proof, or does not know the name of our key.
+  // These alerts mean that the peer could not decrypt the handshake, or does not recognize the key identity.
   if (/BAD_RECORD_MAC|DECRYPT|PSK_IDENTITY/.test(code)) {
-    return dialError('EKEY', remote, 'the two nodes hold different keys; compare the key files');
+    return dialError('EKEY', remote, 'the two nodes have different keys; compare the key files');
   }
   switch (code) {
     case 'ECONNREFUSED':
-      return dialError(code, remote, 'connection refused; does picketd run there?');
+      return dialError(code, remote, 'connection refused; check that picketd is running on that host');
     case 'ECONNRESET':
-      return dialError(code, remote, 'the other side closed it during the handshake');
+      return dialError(code, remote, 'the peer closed the connection during the handshake');
     default:
       return code.startsWith('ERR_SSL')
-        ? dialError('EPROTO', remote, 'the other side does not speak as a picketd does')
+        ? dialError('EPROTO', remote, 'the peer does not use the picketd protocol')
         : hostError(error, `open a session to ${remote.host} port ${remote.port}`);
   }
 }
@@ -136,9 +136,12 @@ function listenError(error: Error, local: Address): HostError {
   const doing = `listen on TCP ${local.host} port ${local.port}`;
   switch (errorCode(error)) {
     case 'EADDRINUSE':
-      return new HostError('EADDRINUSE', `cannot ${doing}: the port is in use; does another picketd run?`);
+      return new HostError(
+        'EADDRINUSE',
+        `cannot ${doing}: the port is in use; check whether another picketd is running`,
+      );
     case 'EADDRNOTAVAIL':
-      return new HostError('EADDRNOTAVAIL', `cannot ${doing}: no interface of this host has that address`);
+      return new HostError('EADDRNOTAVAIL', `cannot ${doing}: no interface on this host has that address`);
     default:
       return hostError(error, doing);
   }

@@ -1,9 +1,9 @@
-/** The real Shell: `sh` or `ssh HOST sh` as a child that belongs to our terminal, so that ssh may ask there for a password. */
+/** The real Shell: `sh` or `ssh HOST sh`. The child shares this terminal, so that ssh can prompt for a password. */
 import { spawn } from 'node:child_process';
 import { HostError, type Program, type Shell, type ShellAnswer } from '#src/host/ports.ts';
 
-/** Bytes of the shell's last words that are kept. */
-const LAST_WORDS = 4_096;
+/** How much of the end of the shell's error output is kept. */
+const STDERR_TAIL = 4_096;
 const BEGIN = '<<picket begins>>';
 const END = '<<picket ends>>';
 
@@ -12,11 +12,11 @@ interface Waiting {
   readonly fail: (error: HostError) => void;
 }
 
-/** Starts the program, which must read lines of sh from its standard input. It ends with this process. */
+/** Starts the program, which must read sh commands from standard input. It exits together with this process. */
 export function openShell({ file, args, env }: Program): Shell {
   const child = spawn(file, [...args], { env: { ...env }, stdio: 'pipe' });
-  let heard = '';
-  let words = '';
+  let received = '';
+  let errors = '';
   let gone: HostError | undefined;
   let waiting: Waiting | undefined;
 
@@ -26,28 +26,30 @@ export function openShell({ file, args, env }: Program): Shell {
     waiting = undefined;
   };
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    heard += text;
-    const answer = answerIn(heard);
+    received += text;
+    const answer = answerIn(received);
     if (answer === undefined) return;
     waiting?.answer(answer);
     waiting = undefined;
   });
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    words = (words + text).slice(-LAST_WORDS);
+    errors = (errors + text).slice(-STDERR_TAIL);
   });
-  // The shell may be gone when it is written to.
+  // The shell may have exited before a write.
   child.stdin.on('error', () => {});
   child.on('error', ({ message }) => end(new HostError('ENOENT', `cannot start ${file}: ${message}`)));
-  child.on('close', (code) => end(new HostError('EPIPE', lastLine(words) ?? `${file} ended with ${code}`)));
+  child.on('close', (code) =>
+    end(new HostError('EPIPE', lastLine(errors) ?? `${file} exited with code ${code}`)),
+  );
 
   return {
     async run(lines, timeout) {
       if (gone !== undefined) throw gone;
-      heard = '';
+      received = '';
       const { promise, resolve, reject } = Promise.withResolvers<ShellAnswer>();
       waiting = { answer: resolve, fail: reject };
       const giveUp = setTimeout(() => {
-        end(new HostError('ETIMEDOUT', `no answer within ${timeout / 1_000} s`));
+        end(new HostError('ETIMEDOUT', `timed out after ${timeout / 1_000} s`));
         child.kill();
       }, timeout);
       child.stdin.write(`echo '${BEGIN}'\n(\n${lines}\n) </dev/null\necho "${END}$?"\n`);
@@ -65,17 +67,17 @@ export function openShell({ file, args, env }: Program): Shell {
   };
 }
 
-/** What the lines printed, once all of it is there. A login may print a greeting before. */
-function answerIn(heard: string): ShellAnswer | undefined {
-  const from = heard.indexOf(`${BEGIN}\n`);
-  const to = heard.lastIndexOf(END);
-  const code = /^(\d+)\n/.exec(heard.slice(to + END.length))?.[1];
+/** Extracts the script's output once it is complete. A login banner may precede it. */
+function answerIn(received: string): ShellAnswer | undefined {
+  const from = received.indexOf(`${BEGIN}\n`);
+  const to = received.lastIndexOf(END);
+  const code = /^(\d+)\n/.exec(received.slice(to + END.length))?.[1];
   if (from < 0 || to < from || code === undefined) return undefined;
-  return { code: Number(code), stdout: heard.slice(from + BEGIN.length + 1, to) };
+  return { code: Number(code), stdout: received.slice(from + BEGIN.length + 1, to) };
 }
 
-function lastLine(words: string): string | undefined {
-  return words
+function lastLine(errors: string): string | undefined {
+  return errors
     .split(/\r?\n/)
     .map((line) => line.trim())
     .findLast((line) => line !== '');

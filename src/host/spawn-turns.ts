@@ -1,9 +1,9 @@
 /**
- * Lets one process be created in each turn of the event loop. Creating one holds this thread until the child has been given a
- * processor. Where the end of each program begins the next, libuv would see to nothing else, and no heartbeat would leave.
+ * Allows one process creation per event loop turn. Creating a process blocks this thread until the child is scheduled on
+ * a CPU. If each exit started the next program, libuv would handle nothing else, and no heartbeats would be sent.
  */
 
-/** Resolves when the caller may create a process: never before what is under way in this turn is done, such as a datagram to a BMC. */
+/** Resolves when the caller may spawn, after the current turn's work, such as sending a datagram to a BMC, is done. */
 export const spawnTurn: () => Promise<void> = createTurns();
 
 function createTurns(): () => Promise<void> {

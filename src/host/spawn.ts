@@ -1,4 +1,4 @@
-/** The one place that creates processes, for Commands: always in a group of their own, with nothing inherited. */
+/** Creates the processes for Commands, always in their own process group and with nothing inherited. */
 
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -12,9 +12,9 @@ export interface SpawnSpec {
   readonly file: string;
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** Standard input; empty without it. `open`: a pipe that stays open until it is closed, or this daemon is gone. */
+  /** Standard input, empty by default. `open` is a pipe that stays open until it is closed or this daemon exits. */
   readonly input?: string | { readonly open: true };
-  /** `lines` gets whole lines, each cut at LONGEST_LINE. */
+  /** `lines` receives whole lines, each truncated to LONGEST_LINE. */
   readonly stdout: number | { readonly lines: (text: string) => void };
   readonly stderr: number;
 }
@@ -25,9 +25,9 @@ export type Exit =
 
 export interface Spawned {
   readonly process: ProcessId;
-  /** Fulfilled when the leader ended; descendants may live on. Never rejects. */
+  /** Resolves when the leader exits. Its descendants may still be running. Never rejects. */
   readonly exit: Promise<Exit>;
-  /** Lets this daemon end while the process runs. */
+  /** Allows this daemon to exit while the process is running. */
   unref(): void;
   closeInput(): void;
 }
@@ -37,22 +37,22 @@ const LONGEST_LINE = 8192;
 type Execa = typeof import('execa');
 let execa: Promise<Execa> | undefined;
 
-/** Runs `fork`, which must have made its child when it returns, so that the child is not spared. */
+/** Runs `fork` without OOM protection. `fork` must create its child synchronously. */
 type Unsheltered = <T>(fork: () => T) => T;
 const unsheltered = createUnsheltered();
 
-/** Reads the library once, ahead of need: the first fence must not wait for the disk that may be failing. */
+/** Loads the library in advance, so that the first fence does not wait for a disk that may be failing. */
 export function preloadSpawn(): Promise<Execa> {
   execa ??= import('execa');
   return execa;
 }
 
-/** Starts a program. Rejects with HostError when it can't be started. */
+/** Starts a program. Rejects with HostError if it cannot be started. */
 export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const library = await preloadSpawn();
   const { input } = spec;
   const stdout = typeof spec.stdout === 'number' ? spec.stdout : 'pipe';
-  // The types know the descriptors 3 to 9 only.
+  // The type definitions allow only descriptors 3 to 9.
   const stdio = [input === undefined ? 'ignore' : 'pipe', stdout, spec.stderr] as ['pipe', 'pipe', 3];
   const child = unsheltered(() =>
     library.execa(spec.file, [...spec.args], {
@@ -84,7 +84,7 @@ function spawned(child: ChildProcess, pid: number, exit: Promise<Exit>): Spawned
   const input = child.stdin as Socket | null;
   // The program may already have exited when its input is closed.
   input?.on('error', () => {});
-  // The child is not yet reaped, thus in /proc even if it ended already.
+  // The child has not been reaped yet, so it is in /proc even if it has already exited.
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
     process: { pid, startTicks },
@@ -110,7 +110,7 @@ function readLines(stream: Readable | null, line: (text: string) => void): void 
 
 export class MissingProgramError extends HostError {}
 
-/** The system's error in words for an administrator. */
+/** Converts a spawn error to a readable HostError. */
 export function notStarted(spec: Pick<SpawnSpec, 'file' | 'env'>, code: string, message: string): HostError {
   switch (code) {
     case 'ENOENT':
@@ -118,7 +118,7 @@ export function notStarted(spec: Pick<SpawnSpec, 'file' | 'env'>, code: string, 
     case 'EACCES':
       return new HostError(
         code,
-        `cannot start ${spec.file}: it may not be executed (check its mode: chmod +x)`,
+        `cannot start ${spec.file}: permission denied (make it executable with chmod +x)`,
       );
     default:
       return hostError({ code, message }, `start ${spec.file}`);
@@ -131,10 +131,10 @@ function missing(spec: Pick<SpawnSpec, 'file' | 'env'>): string {
 }
 
 /**
- * The daemon runs with an OOM score that spares it (OOMScoreAdjust= of its unit); what it starts must not: a service
- * that eats all memory has to be the one that the kernel ends. Children inherit the score at the fork (proc(5)). The
- * score is read at the first fork. A score below the normal 0 is raised to 0 around each fork; that, and lowering it
- * again, needs no privilege. Where the kernel refuses, the fork happens all the same. `file` is for tests.
+ * The daemon is protected from the OOM killer by OOMScoreAdjust= in its unit. Its children must not be, because the
+ * kernel has to kill a service that uses all memory. Children inherit the score at fork (proc(5)), so a negative score
+ * is raised to 0 around each fork. Neither raising nor restoring it requires privileges. The score is read at the first
+ * fork. If the kernel rejects the change, the fork still happens. `file` is for tests.
  */
 export function createUnsheltered(file = '/proc/self/oom_score_adj'): Unsheltered {
   let own: number | undefined;
@@ -154,7 +154,7 @@ function readScore(file: string): number {
     const score = Number(readFileSync(file, 'latin1'));
     return Number.isFinite(score) ? score : 0;
   } catch {
-    return 0; // a kernel without it spares nobody
+    return 0; // A kernel without this file has no OOM protection.
   }
 }
 

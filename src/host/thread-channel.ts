@@ -2,7 +2,7 @@
 import type { MessagePort, Worker } from 'node:worker_threads';
 
 export interface ThreadChannel {
-  /** Sends a message, which may be anything that structuredClone takes. */
+  /** Sends a message, which can be any value that structuredClone accepts. */
   readonly send: (message: unknown) => void;
   readonly receive: (listener: (message: unknown) => void) => void;
 }

@@ -1,10 +1,9 @@
 /**
- * The real Watchdogs: Linux' watchdog devices (Documentation/watchdog/watchdog-api.rst of the kernel). Opening one
- * starts it, each byte feeds it, and the byte V right before the close stops it, unless the driver was told never to
- * (nowayout).
+ * The real Watchdogs: Linux watchdog devices (see Documentation/watchdog/watchdog-api.rst in the kernel). Opening the
+ * device starts the timer, and each byte feeds it. Writing V just before closing stops it, unless nowayout is set.
  *
- * The timeout is set by wdctl of util-linux before the device is opened, as node has no ioctl; sysfs has the actual
- * value.
+ * Node has no ioctl, so wdctl from util-linux sets the timeout before the device is opened. The actual value is read
+ * from sysfs.
  */
 import {
   closeSync,
@@ -28,17 +27,17 @@ const STOP = Buffer.from('V');
 
 type Facts = Omit<Watchdog, 'feed' | 'close'>;
 
-/** What sysfs tells of a driver; a kernel without sysfs for watchdogs tells no timeout. */
+/** Driver information from sysfs. The timeout is unknown on a kernel without watchdog sysfs support. */
 type DriverFacts = Omit<Facts, 'timeout' | 'isFile'> & { readonly timeout: Millis | undefined };
 
 const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayout: false };
 
-/** `instead`: the device to open, whichever is asked for. */
+/** `instead` overrides the requested device. */
 export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: string): Watchdogs {
   return {
     async open(wanted, timeout, running) {
       const device = instead ?? wanted;
-      if (lookAt(device) === 'file') return hold(openDevice(device), device, { ...PLAIN_FILE, timeout });
+      if (kindOf(device) === 'file') return hold(openDevice(device), device, { ...PLAIN_FILE, timeout });
       const name = basename(realpathSync(device));
       refuseIdle(name);
       if (!running && driverFacts(name).timeout !== timeout) await setTimeoutOf(commands, device, timeout);
@@ -52,7 +51,7 @@ export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: strin
   };
 }
 
-/** ipmi_watchdog is opened without a word to the BMC: only a feeding starts its timer, and shows that the BMC answers. */
+/** Opening ipmi_watchdog does not contact the BMC. Only feeding it starts the timer and shows that the BMC responds. */
 function fedOnce(watchdog: Watchdog, running: boolean): Watchdog {
   try {
     watchdog.feed();
@@ -63,8 +62,8 @@ function fedOnce(watchdog: Watchdog, running: boolean): Watchdog {
   }
 }
 
-/** Kind of the watchdog. A plain file under /dev is refused: a redirection left it there while no driver was loaded. */
-function lookAt(device: string): 'device' | 'file' {
+/** A plain file in /dev is rejected, because a shell redirection must have created it while no driver was loaded. */
+function kindOf(device: string): 'device' | 'file' {
   let found: ReturnType<typeof statSync>;
   try {
     found = statSync(device);
@@ -73,52 +72,52 @@ function lookAt(device: string): 'device' | 'file' {
   }
   if (found.isCharacterDevice()) return 'device';
   if (found.isFile() && !device.startsWith('/dev/')) return 'file';
-  throw new HostError('ENOTTY', `${device} is no watchdog device`);
+  throw new HostError('ENOTTY', `${device} is not a watchdog device`);
 }
 
 /**
- * Facts of the driver behind a device of that name. /dev/watchdog is the old name of watchdog0. The driver of BMCs,
- * ipmi_watchdog, has only the old name and no folder among the others; where it holds that name, there is no watchdog0.
+ * Reads the driver information for a device. /dev/watchdog is the legacy name for watchdog0. The BMC driver,
+ * ipmi_watchdog, has only the legacy name and no entry in /sys/class/watchdog. If it owns that name, there is no watchdog0.
  */
 export function driverFacts(name: string, sys = '/sys'): DriverFacts {
   const own = `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
   const ipmi = `${sys}/${IPMI_PARAMETERS}`;
   const isBmc = name === 'watchdog' && !existsSync(own) && existsSync(ipmi);
-  const folder = isBmc ? ipmi : own;
+  const directory = isBmc ? ipmi : own;
   return {
-    identity: isBmc ? 'IPMI' : (attribute(folder, 'identity') ?? 'unknown'),
-    timeout: timeoutIn(folder),
+    identity: isBmc ? 'IPMI' : (attribute(directory, 'identity') ?? 'unknown'),
+    timeout: timeoutIn(directory),
     isBmc,
-    nowayout: attribute(folder, 'nowayout') === (isBmc ? 'Y' : '1'),
+    nowayout: attribute(directory, 'nowayout') === (isBmc ? 'Y' : '1'),
   };
 }
 
-/** Throws HostError for a BMC's watchdog that is told to do nothing: it takes each feeding, and no timer runs. */
+/** Throws HostError for a BMC watchdog with action=none, which accepts feeding but runs no timer. */
 export function refuseIdle(name: string, sys = '/sys'): void {
   if (!driverFacts(name, sys).isBmc || attribute(`${sys}/${IPMI_PARAMETERS}`, 'action') !== 'none') return;
   throw new HostError(
     'EINVAL',
-    'it resets nothing, as ipmi_watchdog has action=none: load it with action=reset',
+    'it cannot reset the host because ipmi_watchdog has action=none; load the module with action=reset',
   );
 }
 
-function attribute(folder: string, name: string): string | undefined {
+function attribute(directory: string, name: string): string | undefined {
   try {
-    return readFileSync(`${folder}/${name}`, 'latin1').trim();
+    return readFileSync(`${directory}/${name}`, 'latin1').trim();
   } catch {
-    // A kernel without sysfs for watchdogs: what was asked for is taken to be so.
+    // Without watchdog sysfs support, the requested values are assumed to apply.
     return undefined;
   }
 }
 
-function timeoutIn(folder: string): Millis | undefined {
-  const seconds = Number(attribute(folder, 'timeout') ?? Number.NaN);
+function timeoutIn(directory: string): Millis | undefined {
+  const seconds = Number(attribute(directory, 'timeout') ?? Number.NaN);
   return Number.isNaN(seconds) ? undefined : seconds * 1_000;
 }
 
-/** Sets the timeout with wdctl, which opens and stops the device: only for one that takes care of nothing yet. */
+/** wdctl opens and stops the device, so use this only while the watchdog is not protecting any service. */
 async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, timeout: Millis): Promise<void> {
-  // The device is opened here first for the system's own error: wdctl's message depends on its version.
+  // Open the device first to get the system error, because wdctl's messages vary between versions.
   closeDevice(openDevice(device), device, true);
   const seconds = String(Math.round(timeout / 1_000));
   const outcome = await commands.run({
@@ -128,15 +127,15 @@ async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, tim
     timeout: WDCTL_TIMEOUT,
   });
   if (outcome.kind === 'exited' && outcome.code === 0) return;
-  const words =
+  const detail =
     outcome.kind === 'exited' ? outcome.stderr.trim() || `exit code ${outcome.code}` : outcome.kind;
-  const missing = outcome.kind === 'not-started' ? 'wdctl of util-linux is missing' : words;
-  throw new HostError('EINVAL', `the timeout of ${device} can't be set to ${seconds} s: ${missing}`);
+  const missing = outcome.kind === 'not-started' ? 'wdctl (from util-linux) is missing' : detail;
+  throw new HostError('EINVAL', `cannot set the timeout of ${device} to ${seconds} s: ${missing}`);
 }
 
 function openDevice(device: string): number {
   try {
-    // Without O_CREAT, as a wrong name must not become a file. Node always adds O_CLOEXEC.
+    // Omit O_CREAT, so that a wrong name does not create a file. Node always adds O_CLOEXEC.
     return openSync(device, constants.O_WRONLY | constants.O_APPEND);
   } catch (error) {
     throw hostError(error, `open the watchdog ${device}`);
@@ -153,11 +152,11 @@ function hold(fd: number, device: string, facts: Facts): Watchdog {
         writeSync(fd, FEED);
       } catch (error) {
         const failure = hostError(error, `feed the watchdog ${device}`);
-        // ipmi_watchdog has this one error for whatever its BMC refuses.
+        // ipmi_watchdog returns EINVAL for every request that the BMC rejects.
         if (!facts.isBmc || failure.code !== 'EINVAL') throw failure;
         throw new HostError(
           failure.code,
-          `the BMC of this host takes no feeding of ${device}: dmesg says why`,
+          `this host's BMC rejected the attempt to feed ${device}; see dmesg for the reason`,
         );
       }
     },

@@ -1,4 +1,4 @@
-/** The real Webhooks: Node's fetch, without following redirects, within a deadline. */
+/** The real Webhooks: Node's fetch, with a timeout and without following redirects. */
 import type { PostOutcome, Webhooks } from '#src/host/ports.ts';
 
 export function createWebhooks(): Webhooks {
@@ -14,7 +14,7 @@ async function post(url: string, body: string, timeout: number): Promise<PostOut
       redirect: 'manual',
       signal: AbortSignal.timeout(timeout),
     });
-    // Nobody reads the answer, and a long one must not keep the connection.
+    // Discard the body, so that a long response does not keep the connection open.
     await answer.body?.cancel();
     return { kind: 'answered', status: answer.status };
   } catch (error) {
@@ -22,10 +22,10 @@ async function post(url: string, body: string, timeout: number): Promise<PostOut
   }
 }
 
-/** Reason of a failure: fetch hides the system's message in the cause. */
+/** fetch wraps the system error in `cause`. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === 'TimeoutError') return 'no answer in time';
+  if (error.name === 'TimeoutError') return 'the request timed out';
   const { cause } = error;
   if (cause instanceof AggregateError) return reasonOf(cause.errors[0]);
   return cause instanceof Error ? cause.message : error.message;
