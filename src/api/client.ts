@@ -102,7 +102,9 @@ function encodeRequest(
   };
 }
 
-/** Sends a request and parses the response, as JSON by default. Any error or problem document becomes a ControlError. */
+/**
+ * Sends a request and parses the response, as JSON by default. Any error or problem document becomes a ControlError.
+ */
 async function exchange(
   socketPath: string,
   options: RequestOptions,

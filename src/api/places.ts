@@ -12,8 +12,8 @@ export interface Places {
 }
 
 /**
- * `refuse` is called with a new client if all existing clients are busy. `event` is the server's event for a new client,
- * which is `secureConnection` under TLS.
+ * `refuse` is called with a new client if all existing clients are busy. `event` is the server's event for a new
+ * client, which is `secureConnection` under TLS.
  */
 export function limitClients(
   server: Server,

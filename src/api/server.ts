@@ -1,6 +1,6 @@
 /**
- * Serves the HTTP API on a Unix socket, with access control, timeouts and error responses. ClusterControl implements the
- * operations. A slow or unresponsive client only occupies one connection, and an operation continues if its client
+ * Serves the HTTP API on a Unix socket, with access control, timeouts and error responses. ClusterControl implements
+ * the operations. A slow or unresponsive client only occupies one connection, and an operation continues if its client
  * disconnects.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';

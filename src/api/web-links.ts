@@ -1,4 +1,6 @@
-/** Requests links for `picket web` from picket-web, over a separate Unix socket with the same permissions as picketd's. */
+/**
+ * Requests links for `picket web` from picket-web, over a separate Unix socket with the same permissions as picketd's.
+ */
 import { request } from 'node:http';
 import type { Millis } from '#src/host/ports.ts';
 import { DEFAULT_SOCKET } from './client.ts';

@@ -56,7 +56,7 @@ export async function shoot(
   plan: MethodPlan,
   cancel: AbortSignal,
 ): Promise<Shots | AttemptFailure> {
-  let shotMs = 0;
+  let commandMs = 0;
   let readMs = 0;
   let readOff = false;
   for (const { device, command, verifiable, doubted, leavesHostUp } of plan.off) {
@@ -79,7 +79,7 @@ export async function shoot(
       action: command,
     });
     const answer = await ports.call(device, command, cancel);
-    shotMs += answer.ms;
+    commandMs += answer.ms;
     if (answer.kind === 'ok') readOff = plan.off.length === 1 && verifiable && answer.readOff === true;
     if (answer.kind !== 'failed') continue;
     if (!verifiable || NOT_SENT.includes(answer.failure)) return failed(device, answer.reason, answer);
@@ -94,14 +94,15 @@ export async function shoot(
   }
   const wait = powerWait(devicesOf(plan));
   if (wait > 0) await pause(ports.clock, wait, cancel);
-  return { kind: 'shot', agentMs: shotMs + readMs, shotMs, readOff: readOff && wait === 0 };
+  return { kind: 'shot', agentMs: commandMs + readMs, shotMs: commandMs, readOff: readOff && wait === 0 };
 }
 
 /**
  * Polls the power until it is confirmed off, for at most `pollingTime` plus one reading. A timeout or a missing agent
- * ends the polling immediately. `readOff` serves as the first reading. The second is always a separate call, because two
- * readings in one session could both return a value that the device cached when it received the command. A target that
- * still responds gets the same time as one that still reads on, because its power may lag or packets may be in flight.
+ * ends the polling immediately. `readOff` serves as the first reading. The second is always a separate call, because
+ * two readings in one session could both return a value that the device cached when it received the command. A target
+ * that still responds gets the same time as one that still reads on, because its power may lag or packets may be in
+ * flight.
  */
 export async function verify(
   ports: AttemptPorts,

@@ -1,8 +1,8 @@
 /**
  * Uses a BMC's watchdog timer, which shows when its host last fed it, to shorten the fence race between two nodes.
  *
- * A daemon feeds the timer before it fences. If it finds that it has not fed it for `unfedLimit`, it first waits for any
- * power-off command from its peer to take effect. A peer that has not fed its timer for that long, and not since it
+ * A daemon feeds the timer before it fences. If it finds that it has not fed it for `unfedLimit`, it first waits for
+ * any power-off command from its peer to take effect. A peer that has not fed its timer for that long, and not since it
  * could have detected the loss, therefore has no command in flight and will send none. Its turn can be skipped.
  *
  * In the worst case, a timer that reports a wrong value causes both nodes to be powered off.

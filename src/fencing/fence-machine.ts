@@ -2,30 +2,30 @@
  * The state machine of one fence job. It waits, then tries each method until one confirms the target off, and never
  * gives up. It only makes decisions. equip.ts provides the actors and actions that contact devices and report progress.
  *
- * | state (in trying)  | activity                              | next state                                            |
- * | ------------------ | ------------------------------------- | ----------------------------------------------------- |
- * | waiting            | delay, precheck and shortcut          | confirmed (off twice); waited (finished, or shortcut) |
- * | waited             | (transient)                           | asking; ready                                         |
- * | asking             | checks whether this node may fence    | ready; heldBack                                       |
- * | heldBack           | waits 3 s                             | asking                                                |
- * | ready              | (transient)                           | lettingIn or settling (target is back); announcing    |
- * | announcing         | notifies all members                  | planning; unannounced                                 |
- * | unannounced        | waits 1 s                             | announcing                                            |
- * | planning           | plans the steps of the method         | shooting; failed (the method is unusable)             |
- * | shooting           | sends the power-off commands          | verifying; failed                                     |
- * | verifying          | polls until status reads off twice    | confirmed; failed                                     |
- * | failed             | (transient)                           | settling; planning (next method); helping; backingOff |
- * | helping            | other members try, one at a time      | confirmed; backingOff; planning (new methods)         |
- * | backingOff         | waits 1 s, doubling up to 60 s        | again (timeout, or new methods); settling (back)      |
- * | again, nextAttempt | (transient)                           | settling (target is back); announcing (first method)  |
- * | settling           | waits out the last command, and reads | lettingIn; announcing (target is off or gone again)   |
- * | lettingIn          | waits for the views to merge          | asking or announcing (gone again, or timeout)         |
+ * | state (in trying)  | activity                              | next state                                           |
+ * | ------------------ | ------------------------------------- | -----------------------------------------------------|
+ * | waiting            | delay, precheck and shortcut          | confirmed (off twice); waited (finished, or shortcut)|
+ * | waited             | (transient)                           | asking; ready                                        |
+ * | asking             | checks whether this node may fence    | ready; heldBack                                      |
+ * | heldBack           | waits 3 s                             | asking                                               |
+ * | ready              | (transient)                           | lettingIn or settling (target is back); announcing   |
+ * | announcing         | notifies all members                  | planning; unannounced                                |
+ * | unannounced        | waits 1 s                             | announcing                                           |
+ * | planning           | plans the steps of the method         | shooting; failed (the method is unusable)            |
+ * | shooting           | sends the power-off commands          | verifying; failed                                    |
+ * | verifying          | polls until status reads off twice    | confirmed; failed                                    |
+ * | failed             | (transient)                           | settling; planning (next method); helping; backingOff|
+ * | helping            | other members try, one at a time      | confirmed; backingOff; planning (new methods)        |
+ * | backingOff         | waits 1 s, doubling up to 60 s        | again (timeout, or new methods); settling (back)     |
+ * | again, nextAttempt | (transient)                           | settling (target is back); announcing (first method) |
+ * | settling           | waits out the last command, and reads | lettingIn; announcing (target is off or gone again)  |
+ * | lettingIn          | waits for the views to merge          | asking or announcing (gone again, or timeout)        |
  *
- * | state              | activity                              | next state                                            |
- * | ------------------ | ------------------------------------- | ----------------------------------------------------- |
- * | confirmed          | waits until the fence is recorded     | poweringOn or done (power-on); done (cancel)          |
- * | poweringOn         | sends the power-on commands           | done                                                  |
- * | done, cancelled    | (final)                               |                                                       |
+ * | state              | activity                              | next state                                           |
+ * | ------------------ | ------------------------------------- | -----------------------------------------------------|
+ * | confirmed          | waits until the fence is recorded     | poweringOn or done (power-on); done (cancel)         |
+ * | poweringOn         | sends the power-on commands           | done                                                 |
+ * | done, cancelled    | (final)                               |                                                      |
  *
  * Every state in `trying` handles `cancel` and records `replace-methods`. All other events are ignored there. Leaving a
  * state aborts its actor.
@@ -385,7 +385,8 @@ export const fenceMachine = setup({
           invoke: {
             src: 'letIn',
             input: ({ context }) => context.request,
-            // In a fence race, turns are measured from the target's last heartbeat, so this node must wait for a new one.
+            // In a fence race, turns are measured from the target's last heartbeat, so this node must wait for a new
+            // one.
             onDone: [
               { guard: 'permissionNeeded', target: 'asking', actions: 'nextRound' },
               { target: 'nextAttempt' },

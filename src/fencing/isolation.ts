@@ -26,8 +26,8 @@ async function ping(commands: Commands, more: readonly string[], cancel?: AbortS
   switch (outcome.kind) {
     case 'exited':
       if (outcome.code === 0) return 'answers';
-      // Exit code 1 means no reply, and 2 any other error, such as an unreachable network. A ping that was not permitted
-      // proves nothing.
+      // Exit code 1 means no reply, and 2 any other error, such as an unreachable network. A ping that was not
+      // permitted proves nothing.
       return /not permitted|denied|privilege|usage|invalid|unrecognized/i.test(outcome.stderr)
         ? 'unknown'
         : 'silent';

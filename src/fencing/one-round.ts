@@ -51,16 +51,16 @@ export async function fenceOnce(
       failures.push(plan);
       continue;
     }
-    const shots = await shoot(attempt, plan, cancel);
-    const isSent = shots.kind === 'shot' && !cancel.aborted;
-    const proof = isSent ? await verify(attempt, plan, shots.readOff, cancel) : undefined;
+    const commands = await shoot(attempt, plan, cancel);
+    const isSent = commands.kind === 'shot' && !cancel.aborted;
+    const proof = isSent ? await verify(attempt, plan, commands.readOff, cancel) : undefined;
     if (cancel.aborted) break;
-    if (shots.kind === 'shot' && proof?.kind === 'proven') {
+    if (commands.kind === 'shot' && proof?.kind === 'proven') {
       const { kind: _, agentMs, ...details } = proof;
-      const spent = { agentMs: agentMs + shots.agentMs, shotMs: shots.shotMs };
+      const spent = { agentMs: agentMs + commands.agentMs, shotMs: commands.shotMs };
       return { kind: 'proven', method: plan.method, ...details, ...spent, powerOn: plan.on.length > 0 };
     }
-    const failure = shots.kind === 'failed' ? shots : proof;
+    const failure = commands.kind === 'failed' ? commands : proof;
     if (failure?.kind === 'failed') failures.push(failure);
   }
   if (cancel.aborted) return { kind: 'failed', device: '', reason: 'canceled' };

@@ -12,8 +12,8 @@
  * | last       | one fence time later            | the same, for the higher node ID, because both may be unsure     |
  * | next cycle | a fence time and deadtime later | all turns repeat; an apparently isolated node has its first turn |
  *
- * Short keepalives and fast devices shorten the first turn. The second then begins earlier and lasts longer, so that all
- * later turns match those of versions without a short first turn.
+ * Short keepalives and fast devices shorten the first turn. The second then begins earlier and lasts longer, so that
+ * all later turns match those of versions without a short first turn.
  */
 import { isolationMs } from '#src/fencing/isolation.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -65,7 +65,7 @@ export function turnOf(self: Contender, peer: Contender): Turn {
     self.weight < peer.weight
       ? `node ${peer.id} has the higher fencing priority (weight ${peer.weight} vs. ${self.weight})`
       : `node ${peer.id} has the same fencing priority (${weights}) and the lower node ID`;
-  return { place: 'second', why: `goes second because ${because}` };
+  return { place: 'second', why: `yielding to the peer because ${because}` };
 }
 
 /**

@@ -35,15 +35,15 @@ export function attemptPorts(
 /** Returns evidence that the target is alive although these devices report it off, if there is any. */
 export async function signOfLife(
   { liveness }: AttemptPorts,
-  shots: readonly PlannedShot[],
+  commands: readonly PlannedShot[],
   cancel: AbortSignal,
 ): Promise<string | undefined> {
-  const devices = powerDevices(shots);
+  const devices = powerDevices(commands);
   return devices.length === 0 ? undefined : liveness?.check(devices, cancel);
 }
 
-export function powerDevices(shots: readonly PlannedShot[]): readonly FenceDevice[] {
-  return shots.filter(({ leavesHostUp }) => leavesHostUp !== true).map(({ device }) => device);
+export function powerDevices(commands: readonly PlannedShot[]): readonly FenceDevice[] {
+  return commands.filter(({ leavesHostUp }) => leavesHostUp !== true).map(({ device }) => device);
 }
 
 const UNSTABLE = `reads off, but the device has failed since it last reported on and may have restarted; the reading is accepted once it has been stable for ${STABLE_FOR / 1_000} s`;
@@ -62,12 +62,12 @@ export type Reading =
 /** Reads the devices in order, and stops at the first one that does not read off. */
 export async function readAll(
   ports: AttemptPorts,
-  shots: readonly PlannedShot[],
+  commands: readonly PlannedShot[],
   cancel: AbortSignal,
 ): Promise<Reading> {
   let ms = 0;
   let unstable: string | undefined;
-  for (const { device, leavesHostUp } of shots) {
+  for (const { device, leavesHostUp } of commands) {
     const answer = await ports.call(device, 'status', cancel);
     ms += answer.ms;
     if (answer.kind === 'power' && !answer.on) {

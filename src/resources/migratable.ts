@@ -40,10 +40,10 @@ export interface Migrant {
 export function migrantOf(service: ServiceConfig, registry: AgentRegistry): Migrant | undefined {
   const order = startOrder(service);
   const guest = order.at(-1);
-  const beneath = order.slice(0, -1);
+  const storage = order.slice(0, -1);
   if (guest === undefined || registry.find(guest.type)?.migration === undefined) return undefined;
-  const canWait = beneath.every(({ type }) => registry.find(type)?.share !== undefined);
-  return canWait ? { guest, beneath } : undefined;
+  const canWait = storage.every(({ type }) => registry.find(type)?.share !== undefined);
+  return canWait ? { guest, beneath: storage } : undefined;
 }
 
 /** Whether the source must grant access to a resource before the target can use it. */

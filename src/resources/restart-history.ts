@@ -26,7 +26,7 @@ export function chooseRecovery(
   service: ServiceConfig,
   restarts: readonly Millis[],
   now: Millis,
-  unsteady?: Unsteady,
+  flapping?: Unsteady,
 ): RecoveryChoice {
   switch (service.recovery) {
     case 'disable':
@@ -38,9 +38,9 @@ export function chooseRecovery(
       const counted = countedRestarts(service, restarts, now);
       if (service.maxRestarts === 0) {
         const kept = [...counted, now].slice(-KEPT_WITHOUT_LIMIT);
-        if (unsteady === undefined || service.recovery !== 'restart' || !deservesAnotherNode(unsteady))
+        if (flapping === undefined || service.recovery !== 'restart' || !deservesAnotherNode(flapping))
           return restartInPlace(kept, 'restarting in place');
-        const why = `${unsteady.here} failures in a row, relocating if possible`;
+        const why = `${flapping.here} failures in a row, relocating if possible`;
         return { after: 'relocate', restarts: kept, mayReturn: true, why };
       }
       if (counted.length < service.maxRestarts) {

@@ -22,17 +22,17 @@ interface RunningFailure {
 
 /** Adds a failure to the series. */
 export function anotherFailure(
-  { unsteady, since }: Pick<ServiceEntry, 'unsteady' | 'since'>,
+  { unsteady: series, since }: Pick<ServiceEntry, 'unsteady' | 'since'>,
   { node, now, why }: RunningFailure,
 ): Unsteady {
-  const total = (unsteady?.total ?? 0) + 1;
+  const total = (series?.total ?? 0) + 1;
   // If the clock was set back, the run time is unknown, so the series continues.
-  const continues = unsteady !== undefined && now - since < STEADY_MS;
+  const continues = series !== undefined && now - since < STEADY_MS;
   if (!continues) return { since: now, count: 1, here: 1, total, node, last: now, next: now, why };
-  const count = unsteady.count + 1;
-  const here = unsteady.node === node ? unsteady.here + 1 : 1;
+  const count = series.count + 1;
+  const here = series.node === node ? series.here + 1 : 1;
   const next = now + Math.min(FIRST_PAUSE * 2 ** (count - 2), LONGEST_PAUSE);
-  return { since: unsteady.since, count, here, total, node, last: now, next, why };
+  return { since: series.since, count, here, total, node, last: now, next, why };
 }
 
 export function deservesAnotherNode({ here }: Unsteady): boolean {
@@ -41,30 +41,30 @@ export function deservesAnotherNode({ here }: Unsteady): boolean {
 
 /** Returns when the restart delay on the node ends (wall-clock ms), if there is one. A clock step cannot extend it. */
 export function pausedUntil(
-  { unsteady }: Pick<ServiceEntry, 'unsteady'>,
+  { unsteady: series }: Pick<ServiceEntry, 'unsteady'>,
   node: number,
   now: Millis,
 ): Millis | undefined {
-  if (unsteady === undefined || unsteady.node !== node) return undefined;
-  const { next } = unsteady;
+  if (series === undefined || series.node !== node) return undefined;
+  const { next } = series;
   return next > now && next <= now + LONGEST_PAUSE ? next : undefined;
 }
 
 /** Returns the node on which the service would restart in place if not for a delay or a better node, or 0. */
-export function returnsTo({ unsteady, state, target, failedOn }: ServiceEntry): number {
-  if (state !== 'recovering' || unsteady === undefined) return 0;
-  const { node } = unsteady;
+export function returnsTo({ unsteady: series, state, target, failedOn }: ServiceEntry): number {
+  if (state !== 'recovering' || series === undefined) return 0;
+  const { node } = series;
   const mayReturn = failedOn.some((failure) => failure.node === node && failure.worthATry === true);
   return target === node || mayReturn ? node : 0;
 }
 
 /** Returns the current series for display, or undefined if the service is stable or has failed only once. */
 export function unsteadyNow(
-  { unsteady, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
+  { unsteady: series, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
   now: Millis,
 ): Unsteady | undefined {
-  if (unsteady === undefined || unsteady.count < 2) return undefined;
+  if (series === undefined || series.count < 2) return undefined;
   // The whole series happened on a node that the service has left since.
-  if (owner !== 0 && owner !== unsteady.node && unsteady.count === unsteady.here) return undefined;
-  return state === 'started' && now - since >= STEADY_MS ? undefined : unsteady;
+  if (owner !== 0 && owner !== series.node && series.count === series.here) return undefined;
+  return state === 'started' && now - since >= STEADY_MS ? undefined : series;
 }

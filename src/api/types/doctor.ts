@@ -1,4 +1,6 @@
-/** What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions. */
+/**
+ * What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions.
+ */
 import { AREAS } from '#src/conditions/types.ts';
 import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';

@@ -1,6 +1,6 @@
 /**
- * Tracks fence devices that have failed since they last reported "on". A BMC that has just restarted can report "off" for a
- * running host and discard power commands, so its "off" is trusted only once it has been stable for some time.
+ * Tracks fence devices that have failed since they last reported "on". A BMC that has just restarted can report "off"
+ * for a running host and discard power commands, so its "off" is trusted only once it has been stable for some time.
  */
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentAction, AgentAnswer } from '#src/fencing/drivers/driver.ts';
@@ -10,7 +10,10 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 export const STABLE_FOR: Millis = 30_000;
 /** A failure this soon after an accepted power-off is its effect: a BMC may share the host's network port. */
 const CAUSED_WITHIN: Millis = 60_000;
-/** An agent that fails a command this quickly has probably reached its device. The reading that follows shows whether it has. */
+/**
+ * An agent that fails a command this quickly has probably reached its device. The reading that follows shows whether it
+ * has.
+ */
 const PROMPT: Millis = 2_000;
 
 /** `trusted`: an "off" is accepted. `failed`: it is not. `settling`: the device has not reported "off" long enough. */

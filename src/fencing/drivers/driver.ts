@@ -125,7 +125,10 @@ export type Answer =
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
   /** The power state that status returned. */
   | { readonly kind: 'power'; readonly on: boolean }
-  /** `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach the device. */
+  /**
+   * `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach
+   * the device.
+   */
   | {
       readonly kind: 'failed';
       readonly failure: AgentFailure;

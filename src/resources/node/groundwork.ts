@@ -134,12 +134,12 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     if (prerequisite.unready.move === undefined) {
       if (!wasReady) prerequisite.readySince = clock.now();
       if (!prerequisite.due) prerequisite.pauseNext = FIRST_PAUSE_MS;
-    } else if (!prerequisite.due) again(prerequisite);
+    } else if (!prerequisite.due) scheduleRestore(prerequisite);
     if (JSON.stringify(prerequisite.unready) !== before) deps.changed();
   }
 
   /** Schedules another restore, because a dropped link or a replaced disk may have become available again. */
-  function again(prerequisite: Prerequisite): void {
+  function scheduleRestore(prerequisite: Prerequisite): void {
     if (prerequisite.unready.byHand === true || deps.isUnmanaged(prerequisite.service)) return;
     prerequisite.due = true;
     prerequisite.pauseNext = Math.min(Math.max(RETRY_MS, 2 * prerequisite.pauseNext), LONGEST_PAUSE_MS);

@@ -1,4 +1,6 @@
-/** Runs services on this node: executes the coordinator's commands, monitors services and tracks what may be running. */
+/**
+ * Runs services on this node: executes the coordinator's commands, monitors services and tracks what may be running.
+ */
 import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';

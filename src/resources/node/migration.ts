@@ -64,10 +64,10 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     await deps.noteConfig(service, order);
     step(service, 'await');
     service.active = config;
-    const { guest, beneath } = migrant;
+    const { guest, beneath: storage } = migrant;
     const work = deps.work(service, order, groups);
     // Resources that were shared before a failure are stopped here when the migration is abandoned.
-    for (const resource of beneath) {
+    for (const resource of storage) {
       if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
       const shared = await runner.share(resource, work);
       if (!shared.ok) return treeFailure(`${resource.id}: ${shared.reason}`);

@@ -125,7 +125,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
           return await migration.migrate(service, order, problem);
         case 'mend':
         case 'convalesce':
-          return await mend(service, order, problem);
+          return await recoverSubtrees(service, order, problem);
       }
     } catch (error) {
       const reason = `internal error: ${errorMessage(error)}`;
@@ -198,7 +198,11 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return orphaned.some(({ id }) => id === order.id);
   }
 
-  async function mend(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
+  async function recoverSubtrees(
+    service: Local,
+    order: Order,
+    problem: string | undefined,
+  ): Promise<TreeResult> {
     let result: TreeResult = { ok: true };
     if (order.kind === 'mend') await recovery.mend(service, order, problem);
     else result = await recovery.convalesce(service, order, problem);
@@ -338,7 +342,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     for (const name of found) subtrees.found.add(name);
     if (service.phase === 'stuck') return result.active ? { ...result, partlyRuns: true } : result;
     // A unit that Picket did not start may have opened its files before the storage was mounted. It is reported as
-    // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to resolve.
+    // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to
+    // resolve.
     const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;
     return isForeign && runner.unitsOf(startOrder(config)).length > 0
       ? { state: 'may-run', reason: 'started outside Picket' }

@@ -95,7 +95,9 @@ type OperatorRequest =
 
 /** A command to a member. It is executed once every member of the view has stored the corresponding entry. */
 export interface Order {
-  /** `judge`, which also ends a `migrate`, finds whether `node` or `to` runs the service. `stop` with `to` stops both. */
+  /**
+   * `judge`, which also ends a `migrate`, finds whether `node` or `to` runs the service. `stop` with `to` stops both.
+   */
   readonly type: 'start' | 'stop' | 'probe' | 'migrate' | 'judge';
   readonly node: number;
   readonly to?: number;

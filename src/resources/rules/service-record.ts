@@ -59,7 +59,9 @@ export function pausedOn({ paused, since }: Pick<ServiceEntry, 'paused' | 'since
   return paused?.since === since ? paused.nodes : NOWHERE;
 }
 
-/** Whether the service must not run on the node, and no start, stop or migration is in progress that may change that. */
+/**
+ * Whether the service must not run on the node, and no start, stop or migration is in progress that may change that.
+ */
 export function isSettledWithout(entry: ServiceEntry, node: number): boolean {
   if (entry.state === 'error' || mayRunOn(entry).includes(node)) return false;
   return entry.owner === 0 || entry.state === 'started' || entry.state === 'failed';

@@ -1,6 +1,6 @@
 /**
- * The built-in fence_ipmi, which switches and reads the power through a BMC. It implements IPMI itself (lan/), and falls
- * back to ipmitool for anything that it does not support.
+ * The built-in fence_ipmi, which switches and reads the power through a BMC. It implements IPMI itself (lan/), and
+ * falls back to ipmitool for anything that it does not support.
  *
  * Timeouts start short and grow. A working BMC responds to the first request within milliseconds, so after two seconds
  * without a response the next method is tried. The BMC gets more time if the same kind of call is repeated within a
@@ -130,7 +130,8 @@ async function throughSuites(
         unopened.push(suite);
         break;
       case 'silent':
-        // Only every second timeout is remembered, so that a permanently dead BMC does not keep delaying the next method.
+        // Only every second timeout is remembered, so that a permanently dead BMC does not keep delaying the next
+        // method.
         if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
         else learned.silentAt[kindOf(call)] = startedAt;
         learned.slow = false;

@@ -15,8 +15,8 @@ export const OFF = 'chassis power off';
 export const STATUS = 'chassis power status';
 
 /**
- * Builds the login arguments. Without `-C`, ipmitool first queries the BMC's cipher suites, which takes up to 10 s if the
- * BMC ignores the query. `-E` and `-K` read the password and K_g from the environment, which only root and the same
+ * Builds the login arguments. Without `-C`, ipmitool first queries the BMC's cipher suites, which takes up to 10 s if
+ * the BMC ignores the query. `-E` and `-K` read the password and K_g from the environment, which only root and the same
  * user can read.
  */
 export function login(

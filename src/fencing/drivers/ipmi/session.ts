@@ -69,7 +69,10 @@ function power(lines: readonly string[]): boolean | undefined {
   return output === undefined ? undefined : output === 'on';
 }
 
-/** Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in test/fencing/agents/ipmi. */
+/**
+ * Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in
+ * test/fencing/agents/ipmi.
+ */
 const PATTERNS: readonly (readonly [RegExp, Hindrance])[] = [
   [/^Set Chassis Power Control to .* failed: |^Get Chassis Power Status failed: /m, 'denied'],
   [/^Unable to set Chassis Power Control|^Unable to get Chassis Power Status/m, 'stalled'],

@@ -60,7 +60,8 @@ export function readOutcome(outcome: CommandOutcome, device: FenceDevice, action
       const reason = `${lastOutput(outcome, device.attributes) || 'no error message'} [exit code ${outcome.code}]`;
       if (action === 'status') return readPower(outcome, reason);
       if (outcome.code === 0) return { kind: 'ok', text: outcome.stdout };
-      // Agents that implement monitor as status exit with 2 if the node is off, which still shows that the device works.
+      // Agents that implement monitor as status exit with 2 if the node is off, which still shows that the device
+      // works.
       if (action === 'monitor' && outcome.code === 2) return { kind: 'ok', text: outcome.stdout };
       return refused(outcome, reason);
     }
