@@ -31,8 +31,9 @@ const SIZE_LIMIT = 64 * 1024;
 const NEW_KEY_BYTES = 32;
 
 /**
- * Reads a key file with `ID KEY` lines, or a single line with only a key, whose ID is 1. `#` starts a comment. KEY is hex
- * if it has only hex digits, otherwise base64. The file must be owned by root or `uid`, with no group or other access.
+ * Reads a key file with `ID KEY` lines, or a single line with only a key, whose ID is 1. `#` starts a comment. KEY is
+ * hex if it has only hex digits, otherwise base64. The file must be owned by root or `uid`, with no group or other
+ * access.
  */
 export async function loadKey(files: Files, path: string, uid: number): Promise<KeyResult> {
   try {

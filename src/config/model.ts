@@ -104,8 +104,8 @@ export interface NodeConfig {
   /** Tried in this order. Empty only with allowNone. */
   readonly fence: readonly FenceMethod[];
   /**
-   * The `<unfence>` devices in order, or absent if there are none. After each boot, the node turns them on to regain its
-   * storage or network access before it accepts services.
+   * The `<unfence>` devices in order, or absent if there are none. After each boot, the node turns them on to regain
+   * its storage or network access before it accepts services.
    */
   readonly unfence?: readonly FenceDevice[];
 }

@@ -1,4 +1,6 @@
-/** `<ping>`: external addresses that a node in a two-node cluster uses to detect isolation. They only inhibit fencing. */
+/**
+ * `<ping>`: external addresses that a node in a two-node cluster uses to detect isolation. They only inhibit fencing.
+ */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { canonicalIp, unusableIp } from './address.ts';

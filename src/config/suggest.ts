@@ -15,8 +15,8 @@ export function nearest(word: string, candidates: Iterable<string>): string | un
 }
 
 /**
- * Returns the candidates with the fewest typos: at most one in a short word, and two in a longer one. A typo is a wrong,
- * missing, extra or transposed letter. Case is ignored.
+ * Returns the candidates with the fewest typos: at most one in a short word, and two in a longer one. A typo is a
+ * wrong, missing, extra or transposed letter. Case is ignored.
  */
 function allNearest(word: string, candidates: Iterable<string>): readonly string[] {
   const wanted = word.toLowerCase();

@@ -1,6 +1,7 @@
 /**
- * File access that cannot stall the daemon: a child process first probes whether the storage responds. On a hung network
- * or cluster file system, each direct call would permanently block one of the few threads in this process's I/O pool.
+ * File access that cannot stall the daemon: a child process first probes whether the storage responds. On a hung
+ * network or cluster file system, each direct call would permanently block one of the few threads in this process's I/O
+ * pool.
  */
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import { type Commands, type Files, HostError, type Millis } from '#src/host/ports.ts';

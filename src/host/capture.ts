@@ -2,8 +2,8 @@
  * Captures the output of a command in unlinked files.
  *
  * Files are used instead of pipes because a daemon that the command leaves behind inherits the stream, and would keep a
- * pipe open for its whole life. The files are in memory and are accessed synchronously, so that a hung disk or a blocked
- * thread pool cannot delay a fence agent. output-keeper.ts keeps them small while any process has them open.
+ * pipe open for its whole life. The files are in memory and are accessed synchronously, so that a hung disk or a
+ * blocked thread pool cannot delay a fence agent. output-keeper.ts keeps them small while any process has them open.
  */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** The real Files. A completed `writeDurably` survives a power failure, and an incomplete one leaves the old content. */
+/**
+ * The real Files. A completed `writeDurably` survives a power failure, and an incomplete one leaves the old content.
+ */
 import {
   closeSync,
   constants,
@@ -148,8 +150,8 @@ const LONGEST_FILE = 64 * 1024 * 1024;
 const GIVEN_STREAM = /^\/(dev\/stdin|dev\/fd\/\d+|proc\/self\/fd\/\d+)$/;
 
 /**
- * Reads a whole file without blocking or exhausting memory if the path is a device, a pipe or a huge file. The file type
- * is checked first, because merely opening a named pipe would block, and opening a watchdog would start it.
+ * Reads a whole file without blocking or exhausting memory if the path is a device, a pipe or a huge file. The file
+ * type is checked first, because merely opening a named pipe would block, and opening a watchdog would start it.
  */
 async function readWhole(path: string): Promise<Uint8Array> {
   const found = await stat(path);

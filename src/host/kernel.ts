@@ -112,7 +112,8 @@ function readOwnCarrier(name: string): boolean | undefined {
   try {
     return readFileSync(`/sys/class/net/${name}/carrier`, 'latin1').trim() === '1';
   } catch (error) {
-    // EINVAL means that the interface is down. After any other error, such as a removed interface, the state is unknown.
+    // EINVAL means that the interface is down. After any other error, such as a removed interface, the state is
+    // unknown.
     return (error as NodeJS.ErrnoException).code === 'EINVAL' ? false : undefined;
   }
 }

@@ -3,8 +3,8 @@
  * lockspaces. This interface was designed for dlm_controld, whose role Picket takes over.
  *
  * These files are in kernel memory and respond immediately, so the main thread accesses them directly. On a busy host,
- * each round trip to another thread is slow, and the file systems are blocked during that time. Only calls that wait for
- * the lock manager itself use the thread pool.
+ * each round trip to another thread is slow, and the file systems are blocked during that time. Only calls that wait
+ * for the lock manager itself use the thread pool.
  */
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';

@@ -5,8 +5,9 @@ export const LED_BY_OTHERS =
   'pgrep -x dlm_controld >/dev/null || systemctl --quiet is-enabled dlm.service 2>/dev/null';
 
 /**
- * The kernel's distributed lock manager (DLM) on this host. GFS2 and lvmlockd use one lockspace per file system or volume
- * group, and block until the kernels of all nodes are given the same members. All calls may reject with HostError.
+ * The kernel's distributed lock manager (DLM) on this host. GFS2 and lvmlockd use one lockspace per file system or
+ * volume group, and block until the kernels of all nodes are given the same members. All calls may reject with
+ * HostError.
  */
 export interface LockManager {
   /** Whether dlm_controld manages the lock manager. If it does, Picket must not change anything. */
@@ -14,9 +15,9 @@ export interface LockManager {
   /** Prepares the kernel for the lockspaces of that cluster. Safe to call repeatedly. */
   begin(cluster: string): Promise<void>;
   /**
-   * Starts a program that outlives the daemon and holds the lockspaces, which would otherwise block when the daemon exits.
-   * The program also records kernel events in `directory`. `onEvent` receives all events since boot, in order. `ended` is
-   * called with the reason if the program exits.
+   * Starts a program that outlives the daemon and holds the lockspaces, which would otherwise block when the daemon
+   * exits. The program also records kernel events in `directory`. `onEvent` receives all events since boot, in order.
+   * `ended` is called with the reason if the program exits.
    */
   follow(
     directory: string,
@@ -43,11 +44,13 @@ export interface LockManager {
     clean: readonly number[],
   ): Promise<void>;
   /**
-   * Whether this kernel can replay the journal of a node that leaves the lockspace and stays up (`release_recover`, Linux 6.18 and later).
-   * False before the first start of the lockspace.
+   * Whether this kernel can replay the journal of a node that leaves the lockspace and stays up (`release_recover`,
+   * Linux 6.18 and later). False before the first start of the lockspace.
    */
   replaysOnLeave(lockspace: string): Promise<boolean>;
-  /** Completes a pending local join or leave, or fails it with `refused`. If none is pending, it applies to the next. */
+  /**
+   * Completes a pending local join or leave, or fails it with `refused`. If none is pending, it applies to the next.
+   */
   settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void>;
 }
 
@@ -70,7 +73,9 @@ export interface LockPeer {
 export interface LockspaceEvent {
   readonly lockspace: string;
   readonly joins: boolean;
-  /** GFS2 has withdrawn and left a journal that the other nodes must replay (`RELEASE_RECOVER`, Linux 6.19 or later). */
+  /**
+   * GFS2 has withdrawn and left a journal that the other nodes must replay (`RELEASE_RECOVER`, Linux 6.19 or later).
+   */
   readonly withdrawn?: true;
   /** A sequence number that increases with each event since boot. */
   readonly number: number;

@@ -86,7 +86,9 @@ export interface Sessions {
     psks: () => readonly Psk[],
     accept: (connection: Connection) => void,
   ): Promise<SessionListener>;
-  /** Resolves after the handshake; rejects with HostError (refused, unreachable, EKEY: wrong key) or after `timeout` ms. */
+  /**
+   * Resolves after the handshake; rejects with HostError (refused, unreachable, EKEY: wrong key) or after `timeout` ms.
+   */
   dial(localHost: string, remote: Address, psk: Psk, timeout: Millis): Promise<Connection>;
 }
 
@@ -162,15 +164,15 @@ export interface LocalStream {
 
 export interface Commands {
   /**
-   * Runs a command to completion in its own process group. Never rejects for command or system errors. Up to OUTPUT_LIMIT
-   * bytes are kept per stream. A daemon that the command leaves behind does not delay the result.
+   * Runs a command to completion in its own process group. Never rejects for command or system errors. Up to
+   * OUTPUT_LIMIT bytes are kept per stream. A daemon that the command leaves behind does not delay the result.
    */
   run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome>;
   /**
    * Runs a long-lived program in its own process group, and passes each line of its standard output to `line`. The
-   * program is killed when this daemon exits for any reason, or when the returned function is called. If it exits on its
-   * own or cannot start, `ended` is called once, asynchronously, with a readable reason. After exit code 0, `warning` is
-   * the last line of standard error, which may be empty.
+   * program is killed when this daemon exits for any reason, or when the returned function is called. If it exits on
+   * its own or cannot start, `ended` is called once, asynchronously, with a readable reason. After exit code 0,
+   * `warning` is the last line of standard error, which may be empty.
    */
   follow(
     program: Program,
@@ -178,11 +180,13 @@ export interface Commands {
     ended: (how: string, warning?: string) => void,
   ): Cancel;
   /**
-   * Connects to the Unix socket of a local service. If the connection fails, or is closed other than by `end`, `ended` is
-   * called once, asynchronously, with a readable reason.
+   * Connects to the Unix socket of a local service. If the connection fails, or is closed other than by `end`, `ended`
+   * is called once, asynchronously, with a readable reason.
    */
   dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
-  /** Starts a program that outlives this daemon, in its own process group. Rejects with HostError if it cannot start. */
+  /**
+   * Starts a program that outlives this daemon, in its own process group. Rejects with HostError if it cannot start.
+   */
   launch(spec: LaunchSpec, exited?: (how: string, code?: number) => void): Promise<ProcessId>;
   /** Whether exactly that process (not a later one with its pid) is alive and not a zombie. */
   alive(process: ProcessId): boolean;
@@ -195,8 +199,8 @@ export interface Commands {
 /** A persistent local or remote shell, so that several scripts need only one login. */
 export interface Shell {
   /**
-   * Runs a sh script with empty standard input. Rejects with HostError if the shell has exited, quoting its error output.
-   * Also rejects, and closes the shell, if there is no response within `timeout` ms.
+   * Runs a sh script with empty standard input. Rejects with HostError if the shell has exited, quoting its error
+   * output. Also rejects, and closes the shell, if there is no response within `timeout` ms.
    */
   run(lines: string, timeout: Millis): Promise<ShellAnswer>;
   close(): void;
@@ -212,8 +216,8 @@ export const OUTPUT_LIMIT = 256 * 1024;
 
 export interface Files {
   /**
-   * Reads a whole file, or returns undefined if it does not exist. Rejects with HostError for any other failure, and for
-   * devices, named pipes and files over 64 MiB. Standard input can be read.
+   * Reads a whole file, or returns undefined if it does not exist. Rejects with HostError for any other failure, and
+   * for devices, named pipes and files over 64 MiB. Standard input can be read.
    */
   read(path: string): Promise<Uint8Array | undefined>;
   /**
@@ -226,8 +230,8 @@ export interface Files {
   /** Renames a file within a directory. Used to set a corrupt file aside. */
   rename(from: string, to: string): Promise<void>;
   /**
-   * If the file exceeds `limit` bytes, copies it to PATH.1 (only the last lines of a much larger file) and truncates it.
-   * Programs that append to it can continue. Returns whether it was rotated. Rejects with HostError.
+   * If the file exceeds `limit` bytes, copies it to PATH.1 (only the last lines of a much larger file) and truncates
+   * it. Programs that append to it can continue. Returns whether it was rotated. Rejects with HostError.
    */
   rotate(path: string, limit: number): Promise<boolean>;
   /** Removes a file, if it exists. */
@@ -260,8 +264,8 @@ export interface Kernel {
 export interface Watchdogs {
   /**
    * Opens the watchdog with that timeout (whole seconds) and feeds it once. With `running`, the watchdog may already be
-   * protecting services, so it keeps its timeout and is never stopped. Rejects with HostError, including ENOENT (no such
-   * device), EBUSY (held by another program) and EINVAL (unsupported timeout).
+   * protecting services, so it keeps its timeout and is never stopped. Rejects with HostError, including ENOENT (no
+   * such device), EBUSY (held by another program) and EINVAL (unsupported timeout).
    */
   open(device: string, timeout: Millis, running: boolean): Promise<Watchdog>;
 }
@@ -298,7 +302,9 @@ export interface Notify {
 
 /** HTTP requests to addresses outside the cluster. */
 export interface Webhooks {
-  /** Posts JSON without following redirects or reading the response body. Never rejects, and settles within `timeout`. */
+  /**
+   * Posts JSON without following redirects or reading the response body. Never rejects, and settles within `timeout`.
+   */
   post(url: string, body: string, timeout: Millis): Promise<PostOutcome>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Allows one process creation per event loop turn. Creating a process blocks this thread until the child is scheduled on
- * a CPU. If each exit started the next program, libuv would handle nothing else, and no heartbeats would be sent.
+ * Allows one process creation per event loop turn. Creating a process blocks this thread until the child is scheduled
+ * on a CPU. If each exit started the next program, libuv would handle nothing else, and no heartbeats would be sent.
  */
 
 /** Resolves when the caller may spawn, after the current turn's work, such as sending a datagram to a BMC, is done. */

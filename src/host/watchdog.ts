@@ -77,7 +77,8 @@ function kindOf(device: string): 'device' | 'file' {
 
 /**
  * Reads the driver information for a device. /dev/watchdog is the legacy name for watchdog0. The BMC driver,
- * ipmi_watchdog, has only the legacy name and no entry in /sys/class/watchdog. If it owns that name, there is no watchdog0.
+ * ipmi_watchdog, has only the legacy name and no entry in /sys/class/watchdog. If it owns that name, there is no
+ * watchdog0.
  */
 export function driverFacts(name: string, sys = '/sys'): DriverFacts {
   const own = `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;

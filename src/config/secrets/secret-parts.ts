@@ -1,6 +1,7 @@
 /**
- * Finds secrets inside a value, a command or a comment: after a secret's name, or in a URL. Only these parts are hidden,
- * because the reader needs the rest. Everything runs in linear time, because a value may be as long as the file.
+ * Finds secrets inside a value, a command or a comment: after a secret's name, or in a URL. Only these parts are
+ * hidden, because the reader needs the rest. Everything runs in linear time, because a value may be as long as the
+ * file.
  */
 
 /** Part of a text. */
@@ -24,7 +25,9 @@ export function isSecretName(text: string): boolean {
 const GIVEN = /(?<![\w.-])([\w.-]+)(?:=|\s+(?!-|(?:is|was|or|and|must|has|needs)\s))/g;
 /** A secret in prose: `old password: x`, `the token is x`. */
 const IN_PROSE = /(?<![\w.-])([\w.-]+)(?:\s*[:=]\s*|\s+(?:is|was)\s+)/g;
-/** A quoted value, including XML-escaped quotes. A bare value ends at whitespace, a closing quote or the next setting. */
+/**
+ * A quoted value, including XML-escaped quotes. A bare value ends at whitespace, a closing quote or the next setting.
+ */
 const QUOTED = /&quot;(.*?)&quot;|&apos;(.*?)&apos;|"([^"]*)"|'([^']*)'/sy;
 const BARE = /(?:(?!(?:&quot;|&apos;|["'])(?:[\s;,)}\]>]|\/>|$)|,[\w.-]+=)[^\s<]){1,4096}/y;
 const ENTITY = /&#?\w{1,8};$/;

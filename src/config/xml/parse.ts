@@ -164,7 +164,8 @@ function parse(
 
 /**
  * Rewords a parser error for an operator who is editing the file. Returns undefined if the error is reported elsewhere.
- * `end` is the index after the character at which the parser stopped. `root` is the root element if it is already closed.
+ * `end` is the index after the character at which the parser stopped. `root` is the root element if it is already
+ * closed.
  */
 function explainSyntaxError(
   message: string,
