@@ -58,9 +58,12 @@ const LEAST_MARGIN: Millis = 400;
 export function turnOf(self: Contender, peer: Contender): Turn {
   const weights = `weight ${self.weight} vs. ${peer.weight}`;
   if (self.weight > peer.weight)
-    return { place: 'first', why: `has the higher fencing priority (${weights})` };
+    return { place: 'first', why: `this node has the higher fencing priority (${weights})` };
   if (self.weight === peer.weight && self.id < peer.id)
-    return { place: 'first', why: `has the same fencing priority (${weights}) and the lower node ID` };
+    return {
+      place: 'first',
+      why: `this node has the same fencing priority (${weights}) and the lower node ID`,
+    };
   const because =
     self.weight < peer.weight
       ? `node ${peer.id} has the higher fencing priority (weight ${peer.weight} vs. ${self.weight})`
