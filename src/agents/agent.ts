@@ -219,7 +219,9 @@ export interface Operation {
   readonly units?: readonly string[];
   /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
-  /** False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself. */
+  /**
+   * False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself.
+   */
   readonly coordinatorResumes?: boolean;
 }
 

@@ -25,7 +25,8 @@ export function underLocks(plain: Agent, led: Agent): Agent {
     ...plain,
     async start(operation) {
       const isUnled = await isPlain(operation);
-      // A guess could mount with `localflocks` on a host whose programs rely on the cluster-wide file locks of dlm_controld.
+      // A guess could mount with `localflocks` on a host whose programs rely on the cluster-wide file locks of
+      // dlm_controld.
       if (isUnled === undefined) return { ok: false, reason: UNDETERMINED, timedOut: false };
       if (isUnled) return plain.start(operation);
       if (await isReady(operation)) return led.start(operation);

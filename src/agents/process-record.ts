@@ -2,7 +2,8 @@
  * Records the process group of a `process` resource in the run directory, so that a later daemon can find it.
  *
  * The program's own shell writes the record before it runs the command. The program therefore never runs without a
- * record, regardless of when the daemon is killed. An unparsable record was only partly written, so its command never ran.
+ * record, regardless of when the daemon is killed. An unparsable record was only partly written, so its command never
+ * ran.
  */
 
 import type { ProcessId } from '#src/host/ports.ts';
@@ -28,7 +29,9 @@ export function recordedCommand(record: string, command: string): { file: string
   return { file: '/bin/sh', args: ['-c', WRITE_RECORD_THEN_RUN, 'picket-process', record, command] };
 }
 
-/** Returns the resource's process, or undefined if it is stopped. Rejects with HostError if the record is unreadable. */
+/**
+ * Returns the resource's process, or undefined if it is stopped. Rejects with HostError if the record is unreadable.
+ */
 export async function readRecord(operation: Operation): Promise<ProcessId | undefined> {
   const data = await operation.ports.files.read(recordPath(operation));
   return data === undefined ? undefined : parseRecord(new TextDecoder().decode(data));

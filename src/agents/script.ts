@@ -103,7 +103,8 @@ async function monitor(operation: Operation): Promise<MonitorResult> {
     case 3:
       return { status: 'not-running', reason: '' };
     default:
-      // Codes 1 and 2 mean that the program died and left a PID or lock file. Many scripts use others for "not running".
+      // Codes 1 and 2 mean that the program died and left a PID or lock file. Many scripts use others for "not
+      // running".
       return { status: 'failed', reason };
   }
 }

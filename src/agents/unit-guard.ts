@@ -20,7 +20,10 @@ const REMOVED_MARKER = 'unit-guards-removed';
 const RELOAD_MS = 90_000;
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Returns a function that brings drop-ins and permits up to date in the background. A failure is retried by the next call. */
+/**
+ * Returns a function that brings drop-ins and permits up to date in the background. A failure is retried by the next
+ * call.
+ */
 export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => void {
   const { files, commands } = deps.ports;
   const marker = `${deps.runFolder}/${REMOVED_MARKER}`;

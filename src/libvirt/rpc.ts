@@ -1,12 +1,15 @@
 /**
  * An RPC connection to the local libvirt daemon, with one call at a time
- * (https://libvirt.org/kbase/internals/rpc.html). The protocol numbers are stable, because libvirt supports old clients.
+ * (https://libvirt.org/kbase/internals/rpc.html). The protocol numbers are stable, because libvirt supports old
+ * clients.
  */
 import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
 import { createXdrReader, joined, text, word } from './xdr.ts';
 
 export interface Rpc {
-  /** Opens the driver for `uri`. Returns false if the daemon is unreachable or requires authentication. Never rejects. */
+  /**
+   * Opens the driver for `uri`. Returns false if the daemon is unreachable or requires authentication. Never rejects.
+   */
   greet(uri: string): Promise<boolean>;
   /**
    * Resolves with the reply's payload, without a timeout. Rejects with RpcRefused if libvirt returns an error, and with

@@ -37,7 +37,9 @@ export type Thing =
   /** A libvirt guest. Nodes exchange definitions, so it does not have to be defined on this host. */
   | { readonly kind: 'guest'; readonly name: string };
 
-/** A problem of the host. The severity defaults to `warning`, because the host can be fixed before the service starts. */
+/**
+ * A problem of the host. The severity defaults to `warning`, because the host can be fixed before the service starts.
+ */
 export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;
 }

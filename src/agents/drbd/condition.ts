@@ -27,9 +27,9 @@ export type Promotion =
  * The state of a connection, with `Connecting` for one whose handshake can still end in a split brain. `replication`
  * holds the state of each volume that DRBD lists for the peer, and `volumes` is the number of local volumes.
  *
- * DRBD 8.4, and DRBD 9 with an older peer, report Connected as soon as the sockets are open. They then compare one volume
- * at a time. A volume is `Off` until then, and the peer's role is Unknown until the first one is done. Each side decides
- * on its own, so a sync source knows that the peer agrees only when the peer's bitmap has arrived.
+ * DRBD 8.4, and DRBD 9 with an older peer, report Connected as soon as the sockets are open. They then compare one
+ * volume at a time. A volume is `Off` until then, and the peer's role is Unknown until the first one is done. Each side
+ * decides on its own, so a sync source knows that the peer agrees only when the peer's bitmap has arrived.
  */
 export function connectionState(
   { state, peerRole }: Pick<DrbdConnection, 'state' | 'peerRole'>,

@@ -13,7 +13,9 @@ const OF_XM = [
   ...['bootloader', 'rootdisk_physical', 'rootdisk_virtual', 'swapdisk_physical', 'swapdisk_virtual', 'vif'],
 ];
 
-/** The attributes of rgmanager's vm.sh, plus newer libvirt options. Changing a `LIVE` one does not restart the guest. */
+/**
+ * The attributes of rgmanager's vm.sh, plus newer libvirt options. Changing a `LIVE` one does not restart the guest.
+ */
 export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   attribute(
     'name',

@@ -21,8 +21,8 @@ export interface Driver {
   /** Whether a migration can be canceled. If not, it continues even after its caller has given up. */
   readonly cancels: boolean;
   /**
-   * Whether `shut off` and `paused` are reliable. If not, they are also reported for a guest that is arriving, rebooting,
-   * or still holding its memory and disks. Only the guest's libvirt job reveals the difference.
+   * Whether `shut off` and `paused` are reliable. If not, they are also reported for a guest that is arriving,
+   * rebooting, or still holding its memory and disks. Only the guest's libvirt job reveals the difference.
    */
   readonly finalStates: boolean;
   /** Location and formats of the hypervisor's native configuration files. */

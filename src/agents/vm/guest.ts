@@ -74,8 +74,8 @@ export async function connectionOf({ resource, ports }: Operation): Promise<stri
 }
 
 /**
- * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the source may
- * have continued to run, so nothing may resume it.
+ * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the
+ * source may have continued to run, so nothing may resume it.
  */
 async function markUnaccepted(operation: Operation, observation: Sight): Promise<Sight> {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return observation;

@@ -1,13 +1,17 @@
 /**
- * This host's role in a guest's migration. libvirt reports a copy that has arrived and never run as "paused (user)", exactly like
- * a guest that an operator paused, so only this note can distinguish them. It outlives the daemon, but not a boot.
+ * This host's role in a guest's migration. libvirt reports a copy that has arrived and never run as "paused (user)",
+ * exactly like a guest that an operator paused, so only this note can distinguish them. It outlives the daemon, but not
+ * a boot.
  */
 import type { Handover, Operation } from '../agent.ts';
 import { instanceName } from '../instance.ts';
 
 export type HandoverNote =
   | { readonly role: 'target' }
-  /** `guest`: its state before the migration. `gone`: the migration succeeded, and the guest was verified to be off here. */
+  /**
+   * `guest`: its state before the migration. `gone`: the migration succeeded, and the guest was verified to be off
+   * here.
+   */
   | { readonly role: 'source'; readonly guest: Handover; readonly gone?: true };
 
 type Place = Pick<Operation, 'runFolder' | 'resource' | 'ports'>;

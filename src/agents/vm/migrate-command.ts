@@ -33,8 +33,8 @@ export function routesTo(
 }
 
 /**
- * A post-copy migration cannot arrive paused. It is safe once it has switched, because libvirt never resumes the source after
- * that. This bandwidth, in MiB/s, keeps it from completing before the switch.
+ * A post-copy migration cannot arrive paused. It is safe once it has switched, because libvirt never resumes the source
+ * after that. This bandwidth, in MiB/s, keeps it from completing before the switch.
  */
 const BEFORE_SWITCH = '1';
 

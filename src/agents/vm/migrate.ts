@@ -1,8 +1,9 @@
 /**
- * Migrates a guest away from this host. Whatever the result, the coordinator probes both nodes to find out where it runs.
+ * Migrates a guest away from this host. Whatever the result, the coordinator probes both nodes to find out where it
+ * runs.
  *
- * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the complete
- * guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
+ * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the
+ * complete guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
  */
 
 import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
@@ -57,7 +58,10 @@ export async function migrateGuest(
   return why === undefined ? result : failed(why);
 }
 
-/** Tries the routes in turn. libvirt refuses post-copy for a guest that is to arrive paused, so post-copy is a second attempt. */
+/**
+ * Tries the routes in turn. libvirt refuses post-copy for a guest that is to arrive paused, so post-copy is a second
+ * attempt.
+ */
 async function transfer(
   guest: Guest,
   target: MigrationTarget,
@@ -109,8 +113,8 @@ async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
 }
 
 /**
- * Resumes the guest through the target's libvirt, while the cluster has members of a release that cannot do so on request.
- * The guest must be off on this host. Returns the reason if the target is unreachable.
+ * Resumes the guest through the target's libvirt, while the cluster has members of a release that cannot do so on
+ * request. The guest must be off on this host. Returns the reason if the target is unreachable.
  */
 export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
   const { driver, operation } = guest;
@@ -126,8 +130,9 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
 }
 
 /**
- * Destroys the paused copy that a failed migration left on the target, while the cluster has members of an earlier release.
- * The target would report that copy as a running guest. The guest must be on this host, and no migration may be in progress.
+ * Destroys the paused copy that a failed migration left on the target, while the cluster has members of an earlier
+ * release. The target would report that copy as a running guest. The guest must be on this host, and no migration may
+ * be in progress.
  */
 export async function discardOnTarget(guest: Guest, target: MigrationTarget): Promise<void> {
   const { driver, operation, name } = guest;

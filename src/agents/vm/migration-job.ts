@@ -96,8 +96,8 @@ export async function runMigration(
 }
 
 /**
- * Requests post-copy, and returns whether the guest's state confirms the switch. The reply proves nothing: after a canceled
- * migration, QEMU accepts a request that comes too early and then forgets it.
+ * Requests post-copy, and returns whether the guest's state confirms the switch. The reply proves nothing: after a
+ * canceled migration, QEMU accepts a request that comes too early and then forgets it.
  */
 async function switchOver(guest: Guest): Promise<boolean> {
   await guest.call(['migrate-postcopy', guest.name]);

@@ -48,7 +48,10 @@ export async function monitorGuest(operation: Operation, depth: number): Promise
   );
 }
 
-/** Adds the proof that a migration from this host succeeded. A guest that is off for any other reason may have run since. */
+/**
+ * Adds the proof that a migration from this host succeeded. A guest that is off for any other reason may have run
+ * since.
+ */
 async function withHandover(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
   const { coordinatorResumes, leftFor } = guest.operation;
   const note = await readHandoverNote(guest.operation);

@@ -50,7 +50,7 @@ async function removeLeftovers(guest: Guest): Promise<string | undefined> {
     if (guest.cancelled() || guest.left() <= 0)
       return `a copy from an earlier migration is still on this node: ${state}`;
     if (clock.now() >= end) {
-      guest.operation.log.warn({ state: state }, 'destroying a copy from an earlier migration');
+      guest.operation.log.warn({ state }, 'destroying a copy from an earlier migration');
       await guest.call(['destroy', guest.name], 30_000);
     }
     await guest.wait(POLL_MS);

@@ -54,7 +54,8 @@ async function allQemus(files: Proc): Promise<Qemus> {
 
 /** Only for qemu:///system. Proves that no QEMU exists by reading every process on the host in turn. */
 export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
-  // When libvirt is unresponsive, the host is busy and all guests are checked concurrently. The slow scan would time out.
+  // When libvirt is unresponsive, the host is busy and all guests are checked concurrently. The slow scan would time
+  // out.
   const living = await livingQemu(files, name);
   if (living !== undefined) return { kind: 'lives', pid: living };
   let pids: readonly string[];

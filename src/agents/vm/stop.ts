@@ -31,9 +31,9 @@ const LONGEST_POLL_MS: Millis = 1_000;
 
 interface PowerButton {
   /**
-   * Presses the button if a press is due, and waits briefly. Call this only for a guest that is running or shutting down.
-   * Returns false once the shutdown timeout has expired or QEMU is hung. The timeout excludes time in which libvirt
-   * accepted no press.
+   * Presses the button if a press is due, and waits briefly. Call this only for a guest that is running or shutting
+   * down. Returns false once the shutdown timeout has expired or QEMU is hung. The timeout excludes time in which
+   * libvirt accepted no press.
    */
   press(running: boolean): Promise<boolean>;
 }
@@ -160,8 +160,8 @@ function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButt
 
   /**
    * Presses the button once. From the third press on, the guest agent is used too. libvirt waits up to a minute for the
-   * agent, so those presses cannot detect a hang. During a libvirt job, such as a snapshot or a stuck migration, the press
-   * must be sent directly to QEMU.
+   * agent, so those presses cannot detect a hang. During a libvirt job, such as a snapshot or a stuck migration, the
+   * press must be sent directly to QEMU.
    */
   async function pressNow(left: Millis): Promise<void> {
     const { asksInside } = guest.driver;

@@ -1,6 +1,7 @@
 /**
  * Cross-checks libvirt against the hypervisor. libvirt may have lost track of a guest, if its state in /run was deleted
- * or another tool such as `xl create` started the guest. A guest wrongly reported as stopped would be started elsewhere.
+ * or another tool such as `xl create` started the guest. A guest wrongly reported as stopped would be started
+ * elsewhere.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';

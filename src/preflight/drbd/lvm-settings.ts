@@ -65,7 +65,9 @@ export function devicesIn(text: string): readonly string[] {
   return [...text.matchAll(/\b(?:DEVNAME|IDNAME)=(\/dev\/\S+)/g)].map(([, name = '']) => name);
 }
 
-/** The patterns come from other programs' settings. Many quantifiers or a repeated group could take exponential time. */
+/**
+ * The patterns come from other programs' settings. Many quantifiers or a repeated group could take exponential time.
+ */
 const MOST_REPEATS = 3;
 const LONGEST = 1_000;
 

@@ -56,7 +56,9 @@ export function definitionWithPasswords(virsh: Virsh, guest: string): Promise<De
   return dump(virsh, guest, '--inactive', '--security-info');
 }
 
-/** Defines a guest and keeps the console passwords that it has on this host. Returns the error, if any. Never rejects. */
+/**
+ * Defines a guest and keeps the console passwords that it has on this host. Returns the error, if any. Never rejects.
+ */
 export async function defineHere(
   virsh: Virsh,
   guest: string,

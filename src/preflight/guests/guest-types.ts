@@ -1,4 +1,6 @@
-/** Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added. */
+/**
+ * Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added.
+ */
 import type { Step } from '#src/conditions/step.ts';
 
 /** A guest in a host's libvirt. */

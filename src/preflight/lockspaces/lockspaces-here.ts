@@ -81,7 +81,8 @@ async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Find
   const output = await tellAsRoot(ports, 'tunegfs2', ['-l', device]);
   if (output === undefined) return [];
   if (output.code !== 0) return emptyFindings(used, output.stderr);
-  // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. tunegfs2 would have failed on one.
+  // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. tunegfs2 would have failed on
+  // one.
   const journals = await askAsRoot(ports, 'gfs2_edit', ['-p', 'journals', device]);
   return [...tableFindings(used, output.stdout), ...journalFindings(used, journals ?? '')];
 }
