@@ -1,11 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- /etc/picket/cluster.xml of both servers. Yours are: names, addresses, BMCs. Then: picket check -->
+<!-- /etc/picket/cluster.xml for both servers. Enter your own names, addresses and BMCs, then run: picket check -->
 <cluster name="guests" config_version="1">
-  <!-- Two networks: the switch, and the cable between the servers that DRBD uses, too. -->
+  <!-- Two networks: the switch, and the direct cable that DRBD also uses. -->
   <heartbeat keepalive="1s" warntime="3s" deadtime="10s" initdead="60s" auth="/etc/picket/authkey">
     <link name="lan"/>
     <link name="cable"/>
-    <!-- The router: a server that does not reach it does not shoot the other one. -->
+    <!-- The router. A server that cannot reach it does not fence its peer. -->
     <ping address="10.20.0.254"/>
   </heartbeat>
 
@@ -30,7 +30,7 @@
     <fencedevice name="bmc-node2" agent="fence_ipmi" ip="10.20.1.2" username="picket" password_script="/etc/picket/bmc-password"/>
   </fencedevices>
 
-  <!-- live: back to the better server once its disk is up to date, and only without a stop. -->
+  <!-- live: return to the preferred server once its disk is up to date, and only by live migration. -->
   <rm auto_failback="live">
     <failoverdomains>
       <failoverdomain name="prefer-node1" ordered="1">
@@ -39,7 +39,7 @@
       </failoverdomain>
     </failoverdomains>
 
-    <!-- One such service for each guest. -->
+    <!-- Add one service like this per guest. -->
     <service name="web0" domain="prefer-node1">
       <drbd name="web0" resource="r0"/>
       <vm name="web0"/>

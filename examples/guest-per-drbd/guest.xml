@@ -1,5 +1,5 @@
-<!-- The guest, for "virsh define" on both servers. Its disk is the DRBD device, without a cache of the host: what the guest has
-     written must be on both servers when it moves. -->
+<!-- Guest definition for "virsh define" on both servers. Its disk is the DRBD device. The host cache is disabled, because
+     everything that the guest has written must be on both servers when it migrates. -->
 <domain type='kvm'>
   <name>web0</name>
   <uuid>5a1c9f52-7a35-4f4b-9d0e-1f6d0c6f2b10</uuid>
@@ -10,7 +10,7 @@
     <boot dev='hd'/>
   </os>
   <features><acpi/></features>
-  <!-- Both servers must have it; host-passthrough needs two of the same. -->
+  <!-- Both servers must support this model. host-passthrough requires identical CPUs. -->
   <cpu mode='custom'><model>qemu64</model></cpu>
   <devices>
     <disk type='block' device='disk'>

@@ -1,5 +1,5 @@
-# /etc/drbd.d/r0.res of both servers: the disk of one guest. DRBD 8.4, as in Debian's kernel. For the next guest copy it, with another
-# name, minor, volume and port.
+# /etc/drbd.d/r0.res for both servers: the disk of one guest. Written for DRBD 8.4, which Debian's kernel includes.
+# For each additional guest, copy this file and change the name, minor, volume and port.
 resource r0 {
 	protocol C;
 	device /dev/drbd0 minor 0;
@@ -9,13 +9,13 @@ resource r0 {
 	on node1 { address 10.30.0.1:7789; }
 	on node2 { address 10.30.0.2:7789; }
 
-	# From here to the end: packaging/drbd/picket-drbd-8.4.conf. With several guests it belongs into "common" of global_common.conf, once.
+	# The rest is from packaging/drbd/picket-drbd-8.4.conf. With several guests, move it to "common" in global_common.conf.
 	disk {
 		fencing resource-and-stonith;
 	}
 	net {
 		ping-int 2;
-		verify-alg crc32c; # for: drbdadm verify r0
+		verify-alg crc32c; # required by: drbdadm verify r0
 	}
 	handlers {
 		fence-peer          "/usr/bin/picket-drbd-fence-peer --timeout 60";

@@ -1,11 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- /etc/picket/cluster.xml of both servers. Yours are: names, addresses, BMCs. Then: picket check -->
+<!-- /etc/picket/cluster.xml for both servers. Enter your own names, addresses and BMCs, then run: picket check -->
 <cluster name="guests" config_version="1">
-  <!-- Two networks: the switch, and the cable between the servers that DRBD uses, too. -->
+  <!-- Two networks: the switch, and the direct cable that DRBD also uses. -->
   <heartbeat keepalive="1s" warntime="3s" deadtime="10s" initdead="60s" auth="/etc/picket/authkey">
     <link name="lan"/>
     <link name="cable"/>
-    <!-- The router: a server that does not reach it does not shoot the other one. -->
+    <!-- The router. A server that cannot reach it does not fence its peer. -->
     <ping address="10.20.0.254"/>
   </heartbeat>
 
@@ -30,7 +30,7 @@
     <fencedevice name="bmc-node2" agent="fence_ipmi" ip="10.20.1.2" username="picket" password_script="/etc/picket/bmc-password"/>
   </fencedevices>
 
-  <!-- live: back to the better server as soon as it has the file system again, and only without a stop. -->
+  <!-- live: return to the preferred server once it has mounted the file system, and only by live migration. -->
   <rm read_as="picket" auto_failback="live">
     <failoverdomains>
       <failoverdomain name="prefer-node1" ordered="1">
@@ -39,13 +39,13 @@
       </failoverdomain>
     </failoverdomains>
 
-    <!-- On both servers, all the time. -->
+    <!-- Runs on both servers at the same time. -->
     <service name="storage" instances="all">
       <drbd name="r0" resource="r0" shared="yes"/>
       <gfs2 name="images" device="/dev/drbd0" mountpoint="/images"/>
     </service>
 
-    <!-- One such line for each guest. -->
+    <!-- Add one line like this per guest. -->
     <vm name="web0" domain="prefer-node1" depend="service:storage"/>
   </rm>
 </cluster>

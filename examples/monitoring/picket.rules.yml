@@ -1,6 +1,6 @@
-# Alerts for Prometheus about a Picket cluster: rule_files of prometheus.yml. The descriptions say what to type.
-# All nodes tell the same of the cluster, so most alerts come once for each cluster: the label `cluster` is set in
-# prometheus.yml.
+# Prometheus alert rules for a Picket cluster. List this file under rule_files in prometheus.yml. Each description names the
+# command to run. All nodes report the same cluster state, so most alerts fire once per cluster, identified by the
+# `cluster` label from prometheus.yml.
 groups:
   - name: picket
     rules:
@@ -9,10 +9,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.node }} is lost and can't be fenced: its services stay down"
+          summary: "{{ $labels.node }} is lost and cannot be fenced, so its services stay down"
           description: >-
-            On a living node: picket status. It says what keeps the fence from succeeding, and what to type when you have
-            made sure that {{ $labels.node }} is off.
+            Run picket status on a surviving node. It shows why fencing fails, and which command to run once you have
+            verified that {{ $labels.node }} is off.
 
       - alert: PicketNodeDown
         expr: max by (cluster, node) (picket_node_state{state=~"lost|fenced"}) == 1
@@ -20,41 +20,41 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is down"
           description: >-
-            On a living node: picket status, and picket fences {{ $labels.node }}. Its services start elsewhere once it is
-            fenced.
+            Run picket status and picket fences {{ $labels.node }} on a surviving node. The services start on another node
+            once {{ $labels.node }} is fenced.
 
       - alert: PicketNoQuorum
         expr: picket_quorate == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no quorum: it may not start or take over anything"
-          description: "There: picket status. It says which nodes or which witness it misses."
+          summary: "{{ $labels.instance }} has no quorum and cannot start or take over services"
+          description: "Run picket status on that node to see which nodes or witness it cannot reach."
 
       - alert: PicketClusterGone
         expr: max by (cluster) (up{job="picket"} or picket_up) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of the cluster answers"
-          description: "If the hosts are up, on each: systemctl status picket, and journalctl -u picket."
+          summary: "No cluster node responds"
+          description: "If the hosts are up, run systemctl status picket and journalctl -u picket on each."
 
       - alert: PicketDaemonGone
         expr: up{job="picket"} == 0 or picket_up == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "picketd does not answer on {{ $labels.instance }}"
+          summary: "picketd does not respond on {{ $labels.instance }}"
           description: >-
-            If the host is up, there: systemctl status picket, and journalctl -u picket. If it is down, PicketNodeDown
-            comes from the others.
+            If the host is up, run systemctl status picket and journalctl -u picket on it. If it is down, the other nodes
+            raise PicketNodeDown.
 
       - alert: PicketServiceFailed
         expr: max by (cluster, service) (picket_service_state{state=~"failed|error"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.service }} has failed, and needs a person"
-          description: "picket explain {{ $labels.service }} says why, and what to type."
+          summary: "{{ $labels.service }} has failed and needs operator action"
+          description: "Run picket explain {{ $labels.service }} for the cause and the fix."
 
       - alert: PicketServiceDown
         expr: >-
@@ -63,15 +63,15 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.service }} does not run, and nobody has disabled it"
-          description: "picket explain {{ $labels.service }} says what it waits for."
+          summary: "{{ $labels.service }} is not running, although it is not disabled"
+          description: "Run picket explain {{ $labels.service }} to see what the service is waiting for."
 
       - alert: PicketServiceUnsteady
         expr: max by (cluster, service) (picket_service_failures_in_a_row) >= 3
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.service }} starts and does not stay up: {{ $value }} failures in a row"
-          description: "picket status has the reason of the last failure."
+          summary: "{{ $labels.service }} is flapping: {{ $value }} consecutive failures"
+          description: "Run picket status for the cause of the last failure."
 
       - alert: PicketFencingNotArmed
         expr: >-
@@ -82,8 +82,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.node }} could not be fenced now: if it dies, its services may stay down"
-          description: "picket status names the device that does not work; picket fence {{ $labels.node }} --test tries all."
+          summary: "{{ $labels.node }} cannot be fenced at present. If it fails, its services may stay down"
+          description: "Run picket status to find the failing device, or picket fence {{ $labels.node }} --test to test all devices."
 
       - alert: PicketNoRedundancy
         expr: >-
@@ -94,18 +94,18 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Only one node takes services: nothing would take them over from it"
-          description: "picket status says why the others don't: down, left, or in standby."
+          summary: "Only one node can run services, so failover is not possible"
+          description: "Run picket status to see whether the other nodes are down, have left, or are in standby."
 
       - alert: PicketResourceDegraded
         expr: max by (cluster, service, resource) (picket_resource_degraded) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.resource }} of {{ $labels.service }} runs, but not well"
+          summary: "{{ $labels.resource }} of {{ $labels.service }} is degraded"
           description: >-
-            picket status on the node that runs it says why. With a DRBD device the other node's copy is old: if this node
-            dies, the service stays down.
+            Run picket status on the service's node for the cause. For a DRBD device, the peer's replica is out of date, so
+            the service stays down if this node fails.
 
       - alert: PicketLinkDown
         expr: >-
@@ -115,8 +115,8 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "No heartbeats of {{ $labels.node }} on link {{ $labels.link }}"
-          description: "picket status says in which direction they are lost. The last link that fails costs the node."
+          summary: "No heartbeats from {{ $labels.node }} on link {{ $labels.link }}"
+          description: "Run picket status to see which direction fails. If the last link fails too, a node is fenced."
 
       - alert: PicketHeartbeatsLate
         expr: >-
@@ -124,10 +124,10 @@ groups:
           > 0.5 + sum by (cluster, instance) (increase(picket_events_total{event="peer.dead"}[30m]))
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has heard heartbeats late"
+          summary: "{{ $labels.instance }} has received late heartbeats"
           description: >-
-            picket status --timing there says by how much, and which deadtime would fit. A node that is heard too late is
-            fenced.
+            Run picket status --timing on that node for the delays and a suitable deadtime. A node is fenced if its
+            heartbeats are later than deadtime.
 
       - alert: PicketClocksDiffer
         expr: >-
@@ -138,19 +138,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The nodes' clocks are {{ humanizeDuration $value }} apart"
-          description: "Logs and events of the nodes can't be compared. On each node: timedatectl."
+          description: "Timestamps in logs and events cannot be compared across nodes. Run timedatectl on each node."
 
       - alert: PicketMetricsOld
         expr: time() - picket_status_timestamp_seconds{job!="picket"} > 600
         labels: {severity: warning}
         annotations:
-          summary: "The file with Picket's metrics on {{ $labels.instance }} is not written any more"
-          description: "Look at what runs picket metrics there. No other alert about this node can be trusted meanwhile."
+          summary: "The Picket metrics file on {{ $labels.instance }} is no longer updated"
+          description: "Check the job that runs picket metrics on that node. Until it is fixed, other alerts for the node are unreliable."
 
       - alert: PicketWarnings
         expr: max by (cluster) (picket_warnings) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Picket has {{ $value }} standing warnings"
-          description: "picket status lists them."
+          summary: "Picket has {{ $value }} active warnings"
+          description: "Run picket status to list them."

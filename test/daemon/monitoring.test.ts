@@ -99,11 +99,11 @@ test('Prometheus reads both nodes, and tells when one dies', async ({ skip }) =>
       if ((await query(text)).length === 0) silent.push(title);
     }
   }
-  expect(silent).toEqual(['Services that do not run']);
+  expect(silent).toEqual(['Services not running']);
 
   const shown = (await dashboard()).replaceAll(/(<[^>]*>|\s)+/g, ' ');
   expect(shown).toMatch(/Alerts .*PicketNodeDown n2 .*Nodes n1 member n2 /);
-  expect(shown).toMatch(/Services started n1 2 Services that do not run none Last failover n2 delay /);
+  expect(shown).toMatch(/Services started n1 2 Services not running none Last failover n2 delay /);
 });
 
 test('a setting that is wrong keeps no daemon from starting, and status says what it should be', async () => {
