@@ -208,9 +208,12 @@ export function legacyFixSteps(fix: string): readonly Step[] {
   return legacySteps(...fix.split('; '));
 }
 
+/** Released daemons compare the reason in a fence record with this string, so it is still stored there. */
+export const SILENT_LOSS = 'vanished without leaving';
+
 /** Older releases lack the fields that replace these tests. Each test applies only if its field is absent. */
 export const legacy = {
-  isSilentLoss: (why: string | undefined) => why === undefined || why === 'vanished without leaving',
+  isSilentLoss: (why: string | undefined) => why === undefined || why === SILENT_LOSS,
   isUnreachable: (error: string) => /no answer|timed out|unreachable/i.test(error),
   isSilentLink: (reason: string) => ['', 'not heard', 'never heard'].includes(reason),
   isAlone: (why: string) => why === 'no other node is here to fence it',

@@ -1,7 +1,13 @@
 /** The fencing part of status: the history, and the waits for lost nodes. */
 
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
-import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import {
+  type FenceRecord,
+  fenceRecords,
+  isMute,
+  lastFenceOf,
+  STOPPED_RESPONDING,
+} from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -20,6 +26,7 @@ import {
   signOfPower,
   whatIsSeen,
 } from './signs-of-life.ts';
+import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 
 export interface FenceStatusInput extends Sight {
   readonly config: ClusterConfig;
@@ -41,7 +48,7 @@ export function fenceHistory({
       by: nameOfNode(config.nodes, record.by),
       method: record.method,
       device: record.device ?? '',
-      why: record.why ?? '',
+      why: record.why === SILENT_LOSS ? STOPPED_RESPONDING : (record.why ?? ''),
       asked: record.asked,
       agentMs: record.agentMs ?? null,
       began: record.began,

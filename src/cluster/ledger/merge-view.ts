@@ -35,9 +35,11 @@ import {
   lastFenceOf,
   newFence,
   serviceEntry,
+  STOPPED_RESPONDING,
 } from './records.ts';
 import { withRetired } from './retired.ts';
 import { watchdogKey } from './watchdog-terms.ts';
+import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 
 /** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
@@ -202,8 +204,7 @@ function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledg
 function whyLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): string {
   const before = nodeRecord(base, id);
   if (before.standing === 'lost') return before.why;
-  // Frozen: released daemons compare the stored reason with this string.
-  return knownCause(id, input, context, base) ?? 'vanished without leaving';
+  return knownCause(id, input, context, base) ?? STOPPED_RESPONDING;
 }
 
 /** Whether the node was lost only because its heartbeats stopped. A fence continued under a new ID inherits this. */
@@ -236,12 +237,13 @@ function fences(input: MergeInput, context: MergeContext, base: Ledger): Readonl
   const missing = context.mayFence ? lostNodes(input, context, base) : [];
   const lost = missing.filter((id) => isLost(id, input, context, base));
   const begun = lost.map((id) => {
+    const silent = isLostToSilence(id, input, context, base);
     const how = {
       ...askedFor(id, context, base),
       lookFirst: input.startUp,
       resumed: mayBePoweredOff(id, base),
-      why: whyLost(id, input, context, base),
-      silent: isLostToSilence(id, input, context, base),
+      why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
+      silent,
       ...silenceOf(id, context, base),
     };
     return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;

@@ -146,3 +146,5 @@ export function isServiceKey(key: string): boolean {
 export function serviceEntry(ledger: Ledger, id: string): ServiceEntry | undefined {
   return readEntry(ledger.get(id)?.value);
 }
+
+export const STOPPED_RESPONDING = 'stopped responding';
