@@ -1,9 +1,9 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
+import { picket } from './picket.ts';
 import { correctFile, makeRoom, toRun } from './remedies.ts';
-import { correctFile, makeRoom, toRun } from './remedies.ts';
+import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
-import type { Definition, Ending, Named, Wording } from './types.ts';
 import { by, firstOf, times } from './words.ts';
 
 type Nodes = { readonly nodes: readonly string[] };

@@ -29,17 +29,17 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
         data: { resource },
       };
     case 'part': {
-      const [name, words] = PART[event.state];
+      const [name, phrase] = PART[event.state];
       const why = reason === '' ? '' : `: ${reason}`;
-      const message = `${resource} of ${service} ${words} on ${node}${why}`;
+      const message = `${resource} of ${service} ${phrase} on ${node}${why}`;
       return { ...about, name, message, data: { resource } };
     }
     case 'degraded': {
-      const words = reason === '' ? 'is healthy again' : `is degraded: ${reason}`;
+      const phrase = reason === '' ? 'is healthy again' : `is degraded: ${reason}`;
       return {
         ...about,
         name: reason === '' ? 'resource.well' : 'resource.degraded',
-        message: `${resource} of ${service} on ${node} ${words}`,
+        message: `${resource} of ${service} on ${node} ${phrase}`,
         data: { resource },
       };
     }

@@ -217,7 +217,7 @@ function choiceText(choice: Choice, given: Pick<Case, 'entry' | 'input'>): reado
   const name = nameOf(choice.node, given.input);
   const cause = causeText(choice, given);
   // The cause of a failback already names the node and explains why it is preferred.
-  const isFailback = given.entry.targetBy === 'failback' && cause.some((text) => mentions(text, name));
+  const isFailback = given.entry.targetBy === 'picket' && cause.some((text) => mentions(text, name));
   return isFailback ? cause : [...cause, `${name} was chosen: ${choice.rule}`];
 }
 function isMember(node: number, { view }: WhyInput): boolean {

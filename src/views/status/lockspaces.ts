@@ -22,8 +22,8 @@ export function lockspaceRows(
 
 /** `2 running (images, lvm_vg0)`; undefined if there are no lockspaces or one is blocked. */
 export function calmLockspaces({ lockspaces = [] }: StatusDocument): string | undefined {
-  const isCalm = lockspaces.length > 0 && lockspaces.every(({ state }) => state === 'running');
-  return isCalm
+  const isHealthy = lockspaces.length > 0 && lockspaces.every(({ state }) => state === 'running');
+  return isHealthy
     ? `${lockspaces.length} running (${lockspaces.map(({ name }) => name).join(', ')})`
     : undefined;
 }

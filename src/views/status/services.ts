@@ -40,19 +40,22 @@ export interface ServiceSummary {
   readonly unlisted: number;
 }
 
-/** `told` holds the IDs of the services whose problems are already shown above the table. */
+/** `explained` holds the IDs of the services whose problems are already shown above the table. */
 export function serviceSummary(
   status: StatusDocument,
-  told: ReadonlySet<string>,
+  explained: ReadonlySet<string>,
   palette: Palette,
 ): ServiceSummary {
-  const all = assess(status).map((assessment) => ({ ...assessment, told: told.has(assessment.service.id) }));
+  const all = assess(status).map((assessment) => ({
+    ...assessment,
+    explained: explained.has(assessment.service.id),
+  }));
   if (all.length <= FEW) return { perNode: '', rows: rowsOf(all, status, palette), unlisted: 0 };
   const known = all.every(({ service }) => service.lastKnown === undefined);
   // A disabled service is listed because it may have been forgotten.
   const isOpen = ({ urgency, service }: Assessment): boolean => urgency < 2 || service.state === 'disabled';
   const open = known
-    ? all.filter((assessment) => isOpen(assessment) && !assessment.orphaned && !assessment.told)
+    ? all.filter((assessment) => isOpen(assessment) && !assessment.orphaned && !assessment.explained)
     : [];
   const listed = open.toSorted((a, b) => a.urgency - b.urgency).slice(0, LISTED);
   return {
@@ -83,7 +86,7 @@ function rowsOf(
   const head = ['Service', 'State', 'Owner', 'Since', 'Why'].map((text) => ({ text, paint: palette.dim }));
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
-    .map(({ service, orphaned, urgency, told }): readonly Cell[] => {
+    .map(({ service, orphaned, urgency, explained }): readonly Cell[] => {
       // The ledger entry of a service on a lost node predates the loss.
       const lost =
         orphaned && service.state === 'started'
@@ -98,7 +101,7 @@ function rowsOf(
         { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },
         { text: ownerText(service) },
         { text: since((lost ?? service).since, status.at) },
-        { text: told === true ? '' : why },
+        { text: explained === true ? '' : why },
       ];
     });
   return [head, ...rows];
@@ -127,7 +130,7 @@ interface Assessment {
   readonly orphaned: boolean;
   readonly urgency: Urgency;
   /** Whether the reason is already shown above the table. */
-  readonly told?: boolean;
+  readonly explained?: boolean;
 }
 
 function assess(status: StatusDocument): Assessment[] {

@@ -22,7 +22,7 @@ const MAX_NAMES = 4;
 const COLORS = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'heading' } as const;
 type Severity = keyof typeof COLORS;
 /** A problem that affects one or more services, worded for the first of them. */
-export interface Told<T> {
+export interface ProblemGroup<T> {
   readonly first: T;
   readonly others: readonly string[];
 }
@@ -52,7 +52,7 @@ export function problemSections(status: StatusDocument, look: Look): readonly (r
     hidden === 0 ? [] : [`${hidden} more not shown; run: picket status --all`],
   ];
 }
-function single(first: Condition): Told<Condition> {
+function single(first: Condition): ProblemGroup<Condition> {
   return { first, others: [] };
 }
 function problemLines(
@@ -75,7 +75,7 @@ function problemLines(
   ];
   return [...columns([heading], width, 0), ...columns(rows, width, 2)];
 }
-function failureProblem({ first, others }: Told<ServiceStatus>, { at }: StatusDocument): Problem {
+function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Problem {
   // A released daemon sends no summary, and includes the remedy in `why`.
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
@@ -93,7 +93,7 @@ function failureProblem({ first, others }: Told<ServiceStatus>, { at }: StatusDo
     steps: [stop, ...steps],
   };
 }
-function conditionProblem({ first, others }: Told<Condition>, status: StatusDocument): Problem {
+function conditionProblem({ first, others }: ProblemGroup<Condition>, status: StatusDocument): Problem {
   const { at } = status;
   const until = first.until ?? at;
   // A released daemon, and a warning that a peer published in the ledger, provide the complete text but not its parts.
@@ -126,7 +126,7 @@ function severityOf(one: Condition, { view, nodes, services }: StatusDocument): 
   return one.severity === 'error' && (view?.quorate !== true || isLost || isDown) ? 'CRITICAL' : 'WARNING';
 }
 /** The services that need an operator, grouped by cause. */
-export function sameFailures(status: StatusDocument): readonly Told<ServiceStatus>[] {
+export function sameFailures(status: StatusDocument): readonly ProblemGroup<ServiceStatus>[] {
   return groupByCause(
     failedServices(status).map((service) => ({ ...service, service: service.id })),
     ({ why, owner }) => `${owner}\n${why}`,
@@ -134,7 +134,7 @@ export function sameFailures(status: StatusDocument): readonly Told<ServiceStatu
 }
 
 /** Groups the waits that have the same cause and the same endings. */
-export function sameWaits(status: StatusDocument): readonly Told<Condition>[] {
+export function sameWaits(status: StatusDocument): readonly ProblemGroup<Condition>[] {
   return groupByCause(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
 }
 
@@ -157,7 +157,7 @@ export function waysOut({ ends = [] }: Condition): readonly (Advice & { readonly
 }
 /** A retry may fail again, so its time must not be presented as the end of the problem. */
 export function untilTitle({ retries }: Condition): string {
-  return retries === true ? 'retry at' : 'wait ends by';
+  return retries === true ? 'retry at' : 'deadline at';
 }
 /**
  * The warnings that add information. This omits a fence device that a wait already names as its cause, and warnings
@@ -188,7 +188,7 @@ function haveSameSteps(a: readonly Step[], b: readonly Step[]): boolean {
 function groupByCause<T extends { readonly service?: string | undefined }>(
   all: readonly T[],
   key: (one: T) => string,
-): readonly Told<T>[] {
+): readonly ProblemGroup<T>[] {
   const same = Map.groupBy(all, (one) =>
     one.service === undefined ? key(one) : key(one).replaceAll(one.service, '\0'),
   );

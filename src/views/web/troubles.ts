@@ -17,7 +17,7 @@ import {
   newWarnings,
   sameFailures,
   sameWaits,
-  type Told,
+  type ProblemGroup,
   untilTitle,
   waysOut,
 } from '#src/views/status/trouble.ts';
@@ -29,11 +29,11 @@ import { wordsOf } from './words.ts';
 const NAMED = 6;
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
-  const waits = sameWaits(status).map((group) => ({ told: group, tone: toneOf(group.first, status) }));
+  const waits = sameWaits(status).map((group) => ({ group: group, tone: toneOf(group.first, status) }));
   const by = (...tones: readonly Tone[]): readonly Trouble[] =>
     waits
       .filter(({ tone }) => tones.includes(tone))
-      .map(({ told: group, tone }) => waiting(group, tone, status));
+      .map(({ group: group, tone }) => waiting(group, tone, status));
   return [
     ...startsBlocked(status),
     ...by('bad'),
@@ -70,7 +70,7 @@ function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
   return [{ ...plain('redundancy', 'careful'), what: wordsOf(missing.text, missing.steps) }];
 }
 
-function failed({ first, others }: Told<ServiceStatus>, { at }: StatusDocument): Trouble {
+function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Trouble {
   // This command is not a step, because an operator must read its output, but it should be just as easy to copy.
   const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
   const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
@@ -83,7 +83,7 @@ function failed({ first, others }: Told<ServiceStatus>, { at }: StatusDocument):
   };
 }
 
-function waiting({ first, others }: Told<Condition>, tone: Tone, { at }: StatusDocument): Trouble {
+function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }: StatusDocument): Trouble {
   const { text: what, since = at, until = null } = first;
   return {
     ...plain(`wait ${first.service ?? since}`, tone),
