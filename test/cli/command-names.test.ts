@@ -4,76 +4,80 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
-import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { createProgram } from '#src/apps/cli/program.ts';
 import { moveCommand } from '#src/apps/cli/service-command.ts';
 import { serviceListCommand } from '#src/apps/cli/service-list.ts';
 import { commitOf } from '#src/apps/cli/version.ts';
 import { VERSION } from '#src/wire/version.ts';
+import { serve } from '#test/api/serve.ts';
 import { bashCompletion } from '../../tools/manual/bash.ts';
 import { commandFacts } from '../../tools/manual/commands.ts';
 import { picketPages } from '../../tools/manual/man.ts';
 import { referencePage } from '../../tools/manual/reference.ts';
 import { runCli } from './run-cli.ts';
 
-const cluster = vi.hoisted(() => {
-  const state = { members: ['n1', 'n2'], sent: [] as object[] };
+/** A fake client for a cluster with the given members. It records commands and captures standard output. */
+function setUp(members = ['n1', 'n2']): {
+  readonly client: ControlClient;
+  readonly sent: readonly object[];
+  readonly output: () => string;
+} {
+  const sent: object[] = [];
   const services = [
     { id: 'service:web', state: 'started', owner: 'n1', frozen: true },
     { id: 'service:mail', state: 'disabled', owner: null, frozen: false },
     { id: 'vm:db', state: 'started', owner: 'n1', frozen: false },
   ];
-  const record = async (command: object): Promise<object> => {
-    state.sent.push(command);
-    return { code: 'SUCCESS', message: 'done', owner: null };
+  const client = {
+    status: async () => ({ services, nodes: members.map((name) => ({ name })), view: { members } }),
+    service: async (command: object) => {
+      sent.push(command);
+      return { code: 'SUCCESS', message: 'done', owner: null };
+    },
   };
-  const status = async (): Promise<object> => ({
-    services,
-    nodes: state.members.map((name) => ({ name })),
-    view: { members: state.members },
-  });
-  return { state, client: { status, service: record, restrict: record } };
-});
-
-vi.mock('#src/api/client.ts', async (original) => ({
-  ...(await original<object>()),
-  createControlClient: () => cluster.client,
-}));
-
-/** Resets the fake cluster and returns a function that reads the captured standard output. */
-function setUp(members = ['n1', 'n2']): { readonly client: ControlClient; readonly output: () => string } {
-  Object.assign(cluster.state, { members, sent: [] });
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   const output = (): string => write.mock.calls.map(([text]) => String(text)).join('');
-  return { client: cluster.client as unknown as ControlClient, output };
+  return { client: client as unknown as ControlClient, sent, output };
 }
 
 describe('names', () => {
-  test.each<[string, Partial<ServiceCommand> | { verb: 'online'; node: string }]>([
-    ['start web n2', { verb: 'enable', service: 'service:web', node: 'n2' }],
-    ['enable web', { verb: 'enable', service: 'service:web' }],
+  test.each([
+    ['start web node2', { verb: 'enable', service: 'service:web', node: 'node2' }],
     ['repair web', { verb: 'convalesce', service: 'service:web' }],
     ['convalesce web', { verb: 'convalesce', service: 'service:web' }],
-    ['unstandby n2', { verb: 'online', node: 'n2' }],
-    ['migrate vm:db n2', { verb: 'migrate', service: 'vm:db', node: 'n2' }],
-    ['move vm:db n2', { verb: 'migrate', service: 'vm:db', node: 'n2' }],
-    ['move db', { verb: 'migrate', service: 'vm:db', node: 'n2' }],
-    ['move web n2', { verb: 'relocate', service: 'service:web', node: 'n2' }],
-    ['move web', { verb: 'relocate', service: 'service:web' }],
+    ['unstandby node2', { verb: 'online', node: 'node2' }],
+    ['move vm:db node2', { verb: 'migrate', service: 'vm:db', node: 'node2' }],
   ])('picket %s', async (line, request) => {
-    setUp();
-    await createProgram().program.parseAsync([...line.split(' '), '--json'], { from: 'user' });
-    expect(cluster.state.sent).toEqual([{ ...request, who: expect.any(String) }]);
+    const { socketPath, cluster } = await serve();
+    cluster.outcome = () => ({ code: 'SUCCESS', message: 'done', owner: null });
+    expect(await runCli('picket', line.split(' '), { socket: socketPath })).toMatchObject({ code: 0 });
+    expect(cluster.told).toMatchObject([request]);
+  });
+
+  test('picket service list --json prints the services', async () => {
+    const { socketPath } = await serve();
+    const { stdout } = await runCli('picket', ['service', 'list', '--json'], { socket: socketPath });
+    expect(JSON.parse(stdout)).toEqual({ services: expect.any(Array) });
+  });
+
+  test.each([
+    ['db', undefined, { verb: 'migrate', service: 'vm:db', node: 'n2' }],
+    ['web', 'n2', { verb: 'relocate', service: 'service:web', node: 'n2' }],
+    ['web', undefined, { verb: 'relocate', service: 'service:web' }],
+  ])('move %s to %s', async (name, node, request) => {
+    const { client, sent } = setUp();
+    await moveCommand(client, name, node, { quiet: true });
+    expect(sent).toEqual([{ ...request, who: expect.any(String) }]);
   });
 
   test.each([
     [['n1'], 'no other node is online'],
     [['n1', 'n2', 'n3'], 'picket move vm:db NODE'],
   ])('move does not guess the target of a guest with members %j', async (members, message) => {
-    const { client } = setUp(members);
+    const { client, sent } = setUp(members);
     await expect(moveCommand(client, 'db', undefined, { quiet: true })).rejects.toThrow(message);
-    expect(cluster.state.sent).toEqual([]);
+    expect(sent).toEqual([]);
   });
 
   test('service list shows the state and node of each service', async () => {

@@ -1,5 +1,5 @@
 /** Declares the subcommands of `picket`. Their code is loaded on demand, so that `picket status` starts quickly. */
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Help } from 'commander';
 import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
@@ -58,7 +58,11 @@ function build(): Command {
       '--socket <path>',
       "picketd's control socket (default: $PICKET_SOCKET or /run/picket/control.sock)",
     )
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({
+      showGlobalOptions: true,
+      // Without `[options]` in the list, the descriptions have enough room to wrap on an 80-column terminal.
+      subcommandTerm: (command) => new Help().subcommandTerm(command).replace(' [options]', ''),
+    })
     .showSuggestionAfterError()
     .exitOverride();
 

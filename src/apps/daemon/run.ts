@@ -74,8 +74,8 @@ export async function runDaemon(
   const { files, log, clock, notify, commands } = host;
   await files.makeFolder(options.state, 0o700);
   const timed = timedFiles(files, clock);
-  const folder = createDurableFolder(timed.files, options.state, log);
-  const store = createLedgerStore(timed.files, folder, log);
+  const stateDirectory = createDurableFolder(timed.files, options.state, log);
+  const store = createLedgerStore(timed.files, stateDirectory, log);
   const { state, problem } = await store.load();
   const versions = `${options.state}/config`;
   const configuration = await openConfiguration(files, log, options.config, versions, state);
@@ -86,7 +86,7 @@ export async function runDaemon(
 
   await files.makeFolder(options.run, 0o755);
   const own = state.known.filter(({ id }) => id === self.id).map((member) => member.incarnation);
-  const incarnation = await nextIncarnation(files, folder, host.kernel.bootId(), own);
+  const incarnation = await nextIncarnation(files, stateDirectory, host.kernel.bootId(), own);
 
   const events = createEventLog({
     clock,
@@ -151,8 +151,8 @@ export async function runDaemon(
     log,
   );
   await node.start();
-  startHousekeeping(host, node, folder);
-  void warnAboutRestarts(host, node, self.name, folder.path);
+  startHousekeeping(host, node, stateDirectory);
+  void warnAboutRestarts(host, node, self.name, stateDirectory.path);
   keepLogsSmall(host, options.run);
   notify.ready();
   log.info({ node: self.name }, 'picketd is ready');
@@ -208,7 +208,7 @@ export async function runDaemon(
 }
 
 /** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the ballast file. */
-function startHousekeeping({ clock, notify, log }: Host, node: Node, folder: DurableFolder): void {
+function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirectory: DurableFolder): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {
     work();
@@ -223,7 +223,7 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, folder: Dur
   });
   let hasWarned = false;
   const layBallast = (): void => {
-    folder.layBallast().catch((error: unknown) => {
+    stateDirectory.layBallast().catch((error: unknown) => {
       if (!hasWarned) log.warn({ error }, 'cannot create the ballast file');
       hasWarned = true;
     });
@@ -231,14 +231,14 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, folder: Dur
   let scantSince: number | undefined;
   // Checks never overlap, because pending calls to a hung disk would block all other file access.
   const checkDisk = async (): Promise<void> => {
-    const scant = await scarcity(folder.path);
-    if (scant === undefined && folder.full) layBallast();
-    if (scant === undefined && !folder.full) scantSince = undefined;
+    const scant = await scarcity(stateDirectory.path);
+    if (scant === undefined && stateDirectory.full) layBallast();
+    if (scant === undefined && !stateDirectory.full) scantSince = undefined;
     else scantSince ??= clock.wall();
     const since = scantSince;
     node.warn(
       'disk',
-      since === undefined ? undefined : diskWarning(node.status().node, folder, scant, since),
+      since === undefined ? undefined : diskWarning(node.status().node, stateDirectory, scant, since),
     );
     clock.after(STATUS_MS, () => void checkDisk());
   };

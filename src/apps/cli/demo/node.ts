@@ -36,28 +36,28 @@ export function localNode(
   { logLevel = 'info', command = [] }: DaemonChoice = {},
 ): LocalNode {
   const [program = commandFile('picketd'), ...first] = command;
-  const folder = join(parent, name);
-  const run = join(folder, 'run');
-  const log = join(folder, 'daemon.log');
-  const power = join(folder, 'power');
+  const directory = join(parent, name);
+  const run = join(directory, 'run');
+  const log = join(directory, 'daemon.log');
+  const power = join(directory, 'power');
   let daemon: ChildProcess | undefined;
   let button = '';
-  const options = { config: join(parent, 'cluster.xml'), node: name, state: join(folder, 'state'), run };
+  const options = { config: join(parent, 'cluster.xml'), node: name, state: join(directory, 'state'), run };
   return {
     name,
-    folder,
+    folder: directory,
     socket: join(run, 'control.sock'),
     start(ended) {
-      mkdirSync(join(folder, 'state'), { recursive: true });
+      mkdirSync(join(directory, 'state'), { recursive: true });
       rmSync(run, { recursive: true, force: true });
       mkdirSync(run);
-      writeFileSync(join(folder, 'boot-id'), `${Buffer.from(random.bytes(16)).toString('hex')}\n`);
+      writeFileSync(join(directory, 'boot-id'), `${Buffer.from(random.bytes(16)).toString('hex')}\n`);
       if (!readText(power).startsWith('on')) writeFileSync(power, 'on\n');
       button = readText(power);
       const out = openSync(log, 'a');
       const settings = Object.entries({
         ...options,
-        'boot-id-file': join(folder, 'boot-id'),
+        'boot-id-file': join(directory, 'boot-id'),
         'log-level': logLevel,
       });
       daemon = spawn(program, [...first, ...settings.flatMap(([key, value]) => [`--${key}`, value])], {
@@ -75,7 +75,7 @@ export function localNode(
     async kill() {
       const at = clock.wall();
       daemon?.kill('SIGKILL');
-      await cutPower(folder, clock);
+      await cutPower(directory, clock);
       return at;
     },
     switchedOn() {

@@ -150,12 +150,12 @@ async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPa
 
 async function fill(workshop: Workshop, { cluster, parts, missing }: Gathered, span: Span): Promise<void> {
   const placed = parts.map((part, index) => {
-    const folder = safeName(part.node);
-    const isTaken = parts.slice(0, index).some(({ node }) => safeName(node) === folder);
-    return { part, folder: isTaken ? `${folder}-${index + 1}` : folder };
+    const directory = safeName(part.node);
+    const isTaken = parts.slice(0, index).some(({ node }) => safeName(node) === directory);
+    return { part, folder: isTaken ? `${directory}-${index + 1}` : directory };
   });
-  for (const { folder, part } of placed)
-    for (const { name, text } of part.files) await workshop.add(`${folder}/${name}`, text);
+  for (const { folder: directory, part } of placed)
+    for (const { name, text } of part.files) await workshop.add(`${directory}/${name}`, text);
   const timelineText = timeline(parts, stamp);
   if (timelineText !== '') await workshop.add('timeline.txt', timelineText);
   const contents = { cluster, span, parts: placed, missing, hasTimeline: timelineText !== '', stamp };
