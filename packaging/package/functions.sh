@@ -1,14 +1,14 @@
-# What the packages do on a host when they come, are replaced and go; tools/package puts it at the top of their scripts.
-# Without systemd as process 1 (a container, an image that is built) nothing runs, and nothing has to be told.
+# Functions for installing, upgrading and removing the packages. tools/package inserts them into each maintainer script.
+# Without systemd as PID 1 (in a container or an image build), no daemon is running and no unit needs a reload.
 
 say() { echo "picket: $*" >&2; }
 
 has_systemd() { [ -d /run/systemd/system ]; }
 
-# The daemon listens there, however it was started.
+# Detects a running daemon by its socket, however it was started.
 listens() { grep -qs ' /run/picket/control\.sock$' /proc/net/unix; }
 
-# A daemon that is to end counts as one that runs, as its services may.
+# A stopping daemon is treated as running, because its services may still be running.
 runs() {
   has_systemd || return 1
   case $(systemctl is-active "$1" 2>/dev/null) in
@@ -22,8 +22,8 @@ make_group() {
     getent group picket >/dev/null || groupadd --system picket
 }
 
-# libvirt's hook is a copy, as AppArmor lets libvirt run hooks in its own folder alone, and no file of the package: libvirt runs
-# whatever lies there, also what a package manager keeps of earlier versions. It comes only where libvirt is.
+# The libvirt hook is a copy, because AppArmor lets libvirt run hooks only from its own directory. The package does not own
+# the copy, because libvirt runs every file there, including the package manager's backups. Hosts without libvirt get none.
 hook_source=/usr/lib/picket/packaging/libvirt/picket
 hooks=/etc/libvirt/hooks
 
@@ -34,11 +34,11 @@ put_hook() {
   hook=$hooks/$driver.d/picket
   [ -e "$hook" ] || is_new=yes
   mkdir -p "$hooks/$driver.d"
-  # libvirt may run it at any moment, and would also run a half one beside it.
+  # libvirt can run any file in the hook directory at any time, so write the file elsewhere and rename it.
   install -m 0755 "$hook_source" "$hooks/picket.new"
   mv -f "$hooks/picket.new" "$hook"
   ! command -v restorecon >/dev/null || restorecon "$hook" || :
-  # libvirt looks for hooks when it starts. Guests go on meanwhile.
+  # libvirt detects hooks only when it starts. Guests keep running during the restart.
   if [ -n "$is_new" ] && has_systemd; then
     systemctl --no-block try-restart libvirtd.service virtqemud.service virtxend.service 2>/dev/null || :
   fi
@@ -49,7 +49,7 @@ remove_hook() {
     [ -e "$hooks/$driver.d/picket" ] || continue
     rm -f "$hooks/$driver.d/picket"
     rmdir "$hooks/$driver.d" 2>/dev/null || :
-    say "libvirt's hook is gone: nothing keeps a guest from being started on two hosts now"
+    say "removed the libvirt hook. Guests are no longer protected from starting on two hosts"
   done
 }
 
@@ -72,10 +72,10 @@ after_replace() {
   remove_unit_guards
 }
 
-# Compiled code of the programs, which they keep beside them; that of earlier versions would pile up.
+# Removes the compile cache, where entries from earlier versions would otherwise accumulate.
 drop_cache() { rm -rf /usr/lib/picket/dist/.cache; }
 
-# A new version is in place. The daemon is replaced under its running services; the other nodes are told, and wait for it.
+# Runs once a new version is installed. The daemon restarts while its services keep running and its peers wait for it.
 after_install() {
   make_group
   put_hook
@@ -84,74 +84,75 @@ after_install() {
   systemctl daemon-reload
   for unit in picket picket-shutdown picket-web picket-witness; do
     [ ! -f "/etc/systemd/system/$unit.service" ] || [ -L "/etc/systemd/system/$unit.service" ] ||
-      say "/etc/systemd/system/$unit.service stands in for this package's: remove it unless it is meant to, then: systemctl daemon-reload"
+      say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
   done
-  ! runs picket-witness || systemctl restart picket-witness || say "the witness does not start: journalctl -u picket-witness"
+  ! runs picket-witness || systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
   if ! runs picket; then
     say_next
   elif [ "$(systemctl is-active picket)" = deactivating ]; then
-    # A restart would take back what somebody has ordered.
-    say "picketd is leaving the cluster, and is not started again"
+    # A restart would cancel the stop that an operator requested.
+    say "picketd is leaving the cluster and was not restarted"
   elif ! systemctl restart picket; then
-    say "picketd does not start: journalctl -u picket. What runs here goes on, but the other nodes fence this host unless it is back soon"
+    say "picketd failed to start. Services keep running, but the other nodes will fence this host unless picketd is back soon. See: journalctl -u picket"
     return 1
   fi
 }
 
 say_next() {
   if [ -e /etc/picket/cluster.xml ] || [ -e /etc/cluster/cluster.conf ]; then
-    say "installed, not started. Next: picket check; systemctl enable --now picket"
+    say "installed but not started. Next, run: picket check; systemctl enable --now picket"
   else
-    say "installed. Next, on one host, once all have it: picket init"
+    say "installed. Next, install Picket on the other hosts, then run this on one of them: picket init"
   fi
 }
 
-# A daemon of an earlier version can't read what a later one has stored: it would not start, and its host be fenced.
-# $1: the format that the version to be installed reads.
+# An older daemon cannot read a newer ledger format. It would fail to start, and its host would be fenced.
+# $1 is the format that the version being installed can read.
 check_format() {
-  { read -r title its _ </var/lib/picket/ledger; } 2>/dev/null || return 0
-  [ "$title" = picket-ledger ] && [ "$its" -gt "$1" ] 2>/dev/null || return 0
-  say "not installed: /var/lib/picket/ledger was written by a later version, which this one can't read (format $its, not $1)"
+  { read -r title format _ </var/lib/picket/ledger; } 2>/dev/null || return 0
+  [ "$title" = picket-ledger ] && [ "$format" -gt "$1" ] 2>/dev/null || return 0
+  say "not installed: a newer version wrote /var/lib/picket/ledger in format $format, and this version reads only up to format $1"
   return 1
 }
 
-# Before Picket is removed: its services move to other nodes or, on the last one, stop.
+# Runs before removal. Services move to other nodes, or stop if this is the last node.
 leave() {
   if runs picket; then
-    # What only a person can end is told before anything has moved.
+    # Report obstacles that need an operator before any service moves.
     stays=$(picket may-leave 2>/dev/null) || [ $? != 1 ] || {
-      say "not removed: this host can't leave its cluster:"
+      say "not removed: this host cannot leave its cluster:"
       echo "$stays" >&2
       return 1
     }
-    say "leaving the cluster: the services here move to other nodes or, on the last one, stop"
+    say "leaving the cluster. Services move to other nodes, or stop if this is the last node"
     systemctl --no-block stop picket
-    told=
+    previous=
     while runs picket; do
       if [ -z "$(systemctl list-jobs --no-legend picket.service)" ] && [ "$(systemctl is-active picket)" = active ]; then
-        say "not removed: somebody has taken back that picketd is to end"
+        say "not removed: the request to stop picketd was canceled"
         return 1
       fi
-      words=$(systemctl show picket --property=StatusText --value)
-      case $words in
-        "$told") ;;
-        *'is to leave'*) say "$words" ;;
+      status=$(systemctl show picket --property=StatusText --value)
+      case $status in
+        "$previous") ;;
+        # These phrases are from leave.postponed and leave.blocked in src/conditions/waits.ts.
+        *'is waiting to leave'* | *'cannot leave'*) say "$status" ;;
       esac
-      told=$words
+      previous=$status
       sleep 0.5
     done
     if systemctl is-failed --quiet picket; then
-      say "not removed: picketd could not leave in order: journalctl -u picket"
+      say "not removed: picketd did not leave the cluster cleanly. See: journalctl -u picket"
       return 1
     fi
   fi
   if listens; then
-    say "not removed: a picketd runs on this host that systemd has not started. End it by SIGTERM first"
+    say "not removed: picketd is running outside systemd on this host. Stop it with SIGTERM first"
     return 1
   fi
   ! has_systemd || systemctl --quiet disable --now picket picket-witness 2>/dev/null || :
   ! has_systemd || systemctl stop picket-shutdown picket-web 2>/dev/null || :
-  # Links to a page that is gone.
+  # Login links are useless without the web page.
   rm -rf /var/lib/picket-web /var/lib/private/picket-web
   remove_hook
   remove_unit_guards
@@ -165,7 +166,7 @@ after_remove() {
 
 purge() {
   if listens; then
-    say "/etc/picket and /var/lib/picket stay: a picketd runs on this host"
+    say "not removing /etc/picket and /var/lib/picket: picketd is running on this host"
     return 1
   fi
   rm -rf --one-file-system /etc/picket /var/lib/picket /run/picket /var/lib/picket-witness /etc/default/picket-witness \

@@ -1,4 +1,4 @@
-# The rpm, of a tree that tools/package has laid out.
+# Builds the RPM from a file tree that tools/package has prepared.
 Name: picket
 Version: #VERSION#
 Release: 1
@@ -11,7 +11,7 @@ Suggests: ipmitool
 Suggests: fence-agents-all
 Suggests: resource-agents
 AutoReqProv: no
-# What Node.js is linked with, by the names that all distributions give it.
+# The libraries that Node.js needs, under names that are the same in all distributions.
 Requires: libc.so.6(GLIBC_2.28)(64bit)
 Requires: libstdc++.so.6()(64bit)
 Requires: libgcc_s.so.1()(64bit)
@@ -29,7 +29,7 @@ cp -a #TREE#/. %{buildroot}/
 #FUNCTIONS#
 check_format '#FORMAT#'
 
-# Later than post: the files of the version before are gone, and its scripts have run.
+# Unlike post, posttrans runs after the previous version's files are removed and its scripts have run.
 %posttrans -p /bin/sh
 #FUNCTIONS#
 after_install
