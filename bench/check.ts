@@ -1,4 +1,4 @@
-/** bench:check. `picket check` of a large cluster.xml, as an administrator runs it: process start included. */
+/** bench:check measures `picket check` on a large cluster.xml, including process start-up. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,15 +13,15 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:check -- [--runs N] [--services K] [--built-in]
 
-Writes a cluster.xml with K services (1000) and times \`picket check\` of it, from exec to exit. All times in ms.
-The file fences with fence_ipmilan, which is run twice for the check; with --built-in with fence_ipmi, which is no program.`;
+Write a cluster.xml with K services (1000) and time \`picket check\` on it, from exec to exit. All times are in ms.
+The file uses fence_ipmilan, which the check runs twice. With --built-in it uses fence_ipmi, which starts no process.`;
 
 const { numbers, flags } = options(HELP, { runs: 5, services: 1_000 }, ['built-in']);
 const agent = flags['built-in'] ? 'fence_ipmi' : 'fence_ipmilan';
 const CLI = `${await installed()}/bin/picket`;
-const folder = mkdtempSync(join(tmpdir(), 'picket-bench-check-'));
+const directory = mkdtempSync(join(tmpdir(), 'picket-bench-check-'));
 try {
-  const key = join(folder, 'authkey');
+  const key = join(directory, 'authkey');
   writeFileSync(key, generateKey(createRandom()), { mode: 0o600 });
   const xml = clusterXml({
     name: 'bench',
@@ -30,7 +30,7 @@ try {
     port: 694,
     timing: { keepalive: '1s', warntime: '3s', deadtime: '10s', initdead: '20s' },
     fenceDaemon: '<fence_daemon/>',
-    rm: rmXml(folder, numbers.services, false),
+    rm: rmXml(directory, numbers.services, false),
     nodes: [SURVIVOR, VICTIM].map((name, index) => ({
       name,
       ips: [`10.20.0.${index + 1}`, `10.10.0.${index + 1}`],
@@ -43,7 +43,7 @@ try {
       },
     })),
   });
-  const file = join(folder, 'cluster.xml');
+  const file = join(directory, 'cluster.xml');
   writeFileSync(file, xml);
   const times: number[] = [];
   for (let index = 0; index < numbers.runs; index++) {
@@ -62,5 +62,5 @@ try {
     checkMs: spread(times),
   });
 } finally {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }

@@ -1,4 +1,4 @@
-/** bench:coldstart. Both nodes powered on at once: how long until the first service runs. */
+/** bench:coldstart measures the time from powering on both nodes until the first service runs. */
 import { until } from '#test/lab/until.ts';
 import { options } from './lib/args.ts';
 import { starts } from './lib/services.ts';
@@ -7,7 +7,7 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:coldstart -- [--runs N] [--keepalive MS] [--deadtime MS]
 
-From the exec of both daemons, with empty state, to the first service's start command running. All times in ms.`;
+Measure the time from starting both daemons with empty state to the first service's start command. All times are in ms.`;
 
 const { numbers } = options(HELP, { runs: 5, keepalive: 200, deadtime: 1_000 });
 const settings = { services: 1, keepaliveMs: numbers.keepalive, deadtimeMs: numbers.deadtime, anchor: false };

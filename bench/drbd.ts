@@ -1,4 +1,4 @@
-/** bench:drbd. What DRBD devices cost: in a failover, in a live migration, and while nothing happens. */
+/** bench:drbd measures the cost of DRBD devices in a failover, in a live migration, and while idle. */
 import { loadavg } from 'node:os';
 import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts } from '#test/lab/guest-hosts.ts';
@@ -9,21 +9,21 @@ import { progress, report, type Spread, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:drbd -- [options]
 
-Two hosts (namespaces) with real daemons and ipmi_sim; DRBD is played by the rules of its version 8.4, with drbdadm, drbdsetup and
-the real fence-peer handler as programs. Needs root and the packages of the tests.
+Run two hosts (namespaces) with real daemons and ipmi_sim. DRBD 8.4 is simulated, with drbdadm, drbdsetup and the real
+fence-peer handler as separate programs. Requires root and the test packages.
 
-  --devices K   services with a device each, all on one host (30)
-  --seconds S   how long they are left alone (60)
-  --runs N      how often the host with all of them dies (3)
-  --parallel M  max_parallel of cluster.xml: starts at a time on one host (8, as by default)
-  --pairs P     migrations of a guest with a device, and of one without (10)
+  --devices K   number of services, each with one device, all on one host (30)
+  --seconds S   length of the idle period (60)
+  --runs N      number of failovers (3)
+  --parallel M  max_parallel in cluster.xml: concurrent starts per host (8, the default)
+  --pairs P     number of migrations, each of one guest with a device and one without (10)
 
-quiet: calls of DRBD's tools while nothing happens. Aim: none.
-promoted: from the confirmed fence to the last promotion on the other host. Aim: under 3000.
-device: picket migrate of the guest with a device, less that of a like guest without one. Aim: a median under 300.
-allowed: after that, until both hosts allow one Primary only. Aim: under 2000.
+quiet: calls to the DRBD tools while idle. Target: none.
+promoted: time from the confirmed fence to the last promotion on the survivor. Target: under 3000.
+device: extra time that picket migrate takes for a guest with a device. Target: a median under 300.
+allowed: time after the migration until both hosts allow only one Primary. Target: under 2000.
 
-A quick run: --seconds 10 --runs 1 --pairs 3. All times are in ms.`;
+For a quick run, use --seconds 10 --runs 1 --pairs 3. All times are in ms.`;
 
 const { numbers } = options(HELP, { devices: 30, seconds: 60, runs: 3, parallel: 8, pairs: 10 });
 const missing = await drbdMissing();
@@ -79,7 +79,7 @@ async function measureMigrations(): Promise<Migrations> {
         replicated.push(await migration(hosts, 'service:g1', to));
         allowed.push(await twoAllowed(hosts, 'g1'));
       };
-      // Whoever goes second finds the hosts still busy with what the first has left.
+      // Alternate the order, because the second migration runs while the hosts are still cleaning up after the first.
       const isFirst = pair % 4 >= 2;
       if (isFirst) await withDevice();
       plain.push(await migration(hosts, 'vm:plain', to));
@@ -106,11 +106,11 @@ load.push(loadavg()[0]);
 const promotedMs = spread(takeOvers.map(({ fencedToLast }) => fencedToLast));
 const deviceMs = spread(replicated.map((ms, index) => ms - (plain[index] ?? Number.NaN)));
 const allowedMs = spread(allowed);
-const words = ({ min, median, max }: Spread): string => `${median} ms (${min} to ${max})`;
-progress(`fence to last of ${numbers.devices} promotions: ${words(promotedMs)}, aim 3000`);
-progress(`a device adds to a live migration: ${words(deviceMs)}, aim 300`);
-progress(`two Primaries allowed after a migration: ${words(allowedMs)}, aim 2000`);
-progress(`programs for ${numbers.devices} quiet devices in ${numbers.seconds} s: ${calls}, aim 0`);
+const format = ({ min, median, max }: Spread): string => `${median} ms (${min} to ${max})`;
+progress(`fence to last of ${numbers.devices} promotions: ${format(promotedMs)}, target 3000`);
+progress(`extra migration time with a device: ${format(deviceMs)}, target 300`);
+progress(`two Primaries allowed after a migration: ${format(allowedMs)}, target 2000`);
+progress(`tool calls for ${numbers.devices} idle devices in ${numbers.seconds} s: ${calls}, target 0`);
 report({
   bench: 'drbd',
   devices: numbers.devices,

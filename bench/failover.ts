@@ -1,4 +1,4 @@
-/** bench:failover. A node dies; how long until its services run on the other, and how much of that is Picket's own doing. */
+/** bench:failover measures the time from a node failure until its services run on the peer, and Picket's share of it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { options } from './lib/args.ts';
 import { bmcStage } from './lib/bmc-stage.ts';
@@ -9,23 +9,23 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:failover -- [options]
 
-Real daemons; each run starts a cluster of two, lets the services settle on one node, kills everything on that node with SIGKILL
-and waits for the services on the other one. Every run checks that nothing started before the fence was confirmed.
+Each run starts two real daemons, lets the services settle on one node, kills everything on that node with SIGKILL, and
+waits for the services to start on the peer. It verifies that nothing started before the fence was confirmed.
 
-  --runs N        how often (5)
-  --services K    services on the node that dies (1)
+  --runs N        number of runs (5)
+  --services K    number of services on the failing node (1)
   --keepalive MS  (200)
   --deadtime MS   (1000)
-  --bmc           nodes are network namespaces with ipmi_sim as BMC, fenced by a small agent around ipmitool; needs root
-  --fence-ipmilan with --bmc: the agent is the real fence_ipmilan, with power_wait=0
-  --busy          all processors but one are kept busy
-  --tie-break     measure the node that must wait before it shoots (see below)
+  --bmc           use network namespaces with ipmi_sim as BMC, fenced by a small ipmitool wrapper; requires root
+  --fence-ipmilan with --bmc, use the real fence_ipmilan with power_wait=0
+  --busy          keep all CPUs but one busy
+  --tie-break     measure the node that must wait before it fences (see below)
 
-Which of two nodes shoots first: the one whose services count more (priority), and this is agreed before anything fails. By
-default the survivor carries an anchor service that outweighs the measured ones, so it shoots at once. With --tie-break it
-carries nothing, and the wait of fence_delay (automatic, at least 2 s) is part of what is measured.
+The node whose services have the higher total priority fences first. The nodes agree on this before any failure. By
+default the survivor runs an anchor service that outweighs the measured ones, so it fences immediately. With --tie-break
+it runs nothing, and the measurement includes fence_delay (automatic, at least 2 s).
 
-overheadMs = kill to start, less detection, less the time the fence agent itself took. All times are in ms, of one clock.`;
+overheadMs is the time from kill to start, minus detection and the fence agent's run time. All times are in ms, from one clock.`;
 
 const { numbers, flags } = options(HELP, { runs: 5, services: 1, keepalive: 200, deadtime: 1_000 }, [
   'bmc',
@@ -49,7 +49,7 @@ async function measure(run: number): Promise<FailoverTimes> {
   try {
     await stage.boot();
     await settled(stage, settings.services, settings.anchor);
-    // The failure may come at any moment between two heartbeats; and weights travel with the heartbeats.
+    // Wait for heartbeats to carry the fencing priorities, and vary the point of failure between two heartbeats.
     await sleep(3 * settings.keepaliveMs + (settings.keepaliveMs * run) / numbers.runs);
     return await failover(stage, settings.services);
   } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * bench:fence. The built-in fence_ipmi beside fence_ipmilan, with its default waits and without: the time of a reading,
- * of a fence from the verdict to the confirmed fence, and of what an administrator has to be told.
+ * bench:fence compares the built-in fence_ipmi with fence_ipmilan, with and without its default waits. It measures a
+ * power reading, a fence from verdict to confirmation, and the time to report an error.
  */
 import { loadavg } from 'node:os';
 import { performance } from 'node:perf_hooks';
@@ -18,22 +18,22 @@ import { progress, report, type Spread, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:fence -- [--runs N] [--silent-runs N] [--built-in]
 
-Needs openipmi, ipmitool and fence-agents. The BMC is ipmi_sim on loopback. For fence_ipmi, the same through ipmitool,
-fence_ipmilan (cipher 3, default waits) and fence_ipmilan with power_wait=0, in ms:
+Compare fence_ipmi, fence_ipmi through ipmitool, fence_ipmilan (cipher 3, default waits), and fence_ipmilan with
+power_wait=0. The BMC is ipmi_sim on loopback. Requires openipmi, ipmitool and fence-agents. Results are in ms:
 
-  status              one reading
-  verdictToConfirmed  through the real fencer: order, and off read twice; fence_ipmi has logged in, as to a late node's BMC
-  withoutSessions     the same for fence_ipmi without that
-  sessionsForgotten   the same when the BMC no longer answers in the sessions that were kept
-  wrongPassword       until that is said
-  unreachable         a port where nobody answers, until that is said
-  firstStatus         the first reading of all: fence_ipmi finds out that ipmi_sim does not know cipher suite 17
+  status              one power reading
+  verdictToConfirmed  power-off and two readings through the real fencer; fence_ipmi is already logged in, as for a late node
+  withoutSessions     the same for fence_ipmi without an open session
+  sessionsForgotten   the same after the BMC has dropped the open sessions
+  wrongPassword       time to report a wrong password
+  unreachable         time to report a port that does not respond
+  firstStatus         the first reading, in which fence_ipmi detects that ipmi_sim lacks cipher suite 17
 
-  --runs N          of all but the last (15)
-  --silent-runs N   of the last, which takes 20 s with fence_ipmilan (2)
-  --built-in        without fence_ipmilan
+  --runs N          runs of each measurement except unreachable (15)
+  --silent-runs N   runs of unreachable, which takes 20 s with fence_ipmilan (2)
+  --built-in        skip fence_ipmilan
 
-Every fence is checked: one order reached the BMC, and its power is off.`;
+Every fence is verified: exactly one command reached the BMC, and the power is off.`;
 
 const { numbers, flags } = options(HELP, { runs: 15, 'silent-runs': 2 }, ['built-in']);
 
@@ -42,7 +42,7 @@ interface Contender {
   readonly device: (bmc: Bmc, attributes?: Readonly<Record<string, string>>) => FenceDevice;
 }
 
-/** Of fence_ipmilan with the waits that it has by itself. */
+/** Restores the default waits of fence_ipmilan. */
 function defaultWaits({ attributes, ...device }: FenceDevice): FenceDevice {
   const { power_wait: _, power_timeout: __, ...rest } = attributes;
   return { ...device, attributes: rest, timeout: 60_000 };
@@ -64,7 +64,7 @@ const CONTENDERS: readonly Contender[] = [
   },
 ];
 
-/** One set of ports for each contender: what fence_ipmi learns of the BMC in its first call, it knows in the others. */
+/** Each contender keeps one set of ports, so fence_ipmi reuses what its first call detected about the BMC. */
 type Ports = ReturnType<typeof realPorts> & {
   readonly catalog: AgentCatalog;
   readonly datagrams: ReturnType<typeof forgetful>;
@@ -72,9 +72,9 @@ type Ports = ReturnType<typeof realPorts> & {
 
 async function timed(wanted: string, work: () => Promise<string>): Promise<number> {
   const began = performance.now();
-  const came = await work();
+  const result = await work();
   const took = performance.now() - began;
-  if (came !== wanted) throw new Error(`expected ${wanted}, but: ${came}`);
+  if (result !== wanted) throw new Error(`expected ${wanted}, got ${result}`);
   return took;
 }
 
@@ -92,7 +92,7 @@ async function reading(ports: AgentPorts, device: FenceDevice): Promise<string> 
 
 type Ahead = 'none' | 'kept' | 'forgotten';
 
-/** Sockets to the BMC; `silence` lets nothing more out of those that are open, as if it had forgotten their sessions. */
+/** Sockets to the BMC. `silence` makes the open ones drop their output, as if the BMC had forgotten their sessions. */
 function forgetful(real: Datagrams): Datagrams & { readonly silence: () => void } {
   let era = 0;
   return {
@@ -106,7 +106,7 @@ function forgetful(real: Datagrams): Datagrams & { readonly silence: () => void 
       return {
         send: (...datagram) => (mine === era ? socket.send(...datagram) : void held.push(datagram)),
         close() {
-          // The last one closes the session, which would else take one of ipmi_sim's for 30 s.
+          // The last datagram closes the session, which would otherwise occupy an ipmi_sim slot for 30 s.
           for (const datagram of held.slice(-1)) socket.send(...datagram);
           socket.close();
         },
@@ -130,8 +130,9 @@ async function fence(ports: Ports, bmc: Bmc, device: FenceDevice, ahead: Ahead):
     });
   });
   sessions?.release();
-  const orders = (await bmc.orders()).slice(before);
-  if (orders.join() !== 'power 0') throw new Error(`the BMC got these orders: ${orders.join(', ')}`);
+  const commands = (await bmc.orders()).slice(before);
+  if (commands.join() !== 'power 0')
+    throw new Error(`the BMC received these commands: ${commands.join(', ')}`);
   if ((await bmc.power()) !== 'off') throw new Error('CONFIRMED WHILE THE POWER IS ON');
   return took;
 }
@@ -157,10 +158,10 @@ async function measure({ name, device }: Contender, bmc: Bmc): Promise<Readonly<
   const wrong = device(bmc, { password: 'wrong' });
   const wrongPassword = await series(numbers.runs, () => timed('failure', () => reading(ports, wrong)));
   const unreachable = await series(numbers['silent-runs'], () => {
-    // A daemon that knows nothing yet: what was silent a moment ago would be listened to for longer.
+    // Use fresh ports, because fence_ipmi waits longer for a BMC that recently failed to respond.
     const fresh = realPorts();
-    const nobody = device(bmc, { ipport: '9' });
-    return timed('failure', () => reading(fresh, nobody));
+    const unresponsive = device(bmc, { ipport: '9' });
+    return timed('failure', () => reading(fresh, unresponsive));
   });
   const times = {
     firstStatus: Math.round(firstStatus),

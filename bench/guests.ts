@@ -1,4 +1,4 @@
-/** bench:guests. How soon a guest that died is started again, what Picket adds to a live migration, how fast a host is drained. */
+/** bench:guests measures the restart of a crashed guest, Picket's live migration overhead, and draining a host. */
 import { loadavg } from 'node:os';
 import { createGuestHosts, type GuestHosts, type GuestPlan } from '#test/lab/guest-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
@@ -8,21 +8,21 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:guests -- [options]
 
-Two hosts (namespaces) with real daemons, a real libvirt each, ipmi_sim, and guests of 4 MiB under QEMU without KVM. Needs root
-and the packages of the tests.
+Run two hosts (namespaces) with real daemons, a real libvirt each, ipmi_sim, and 4 MiB guests under QEMU without KVM.
+Requires root and the test packages.
 
-  --runs N     how often a guest dies, and migrates by Picket and by virsh in turn (10)
-  --guests K   guests on the host that is drained (8)
-  --drains N   how often it is drained, by Picket and by virsh in turn (3)
+  --runs N     number of guest crashes, and of migrations by Picket and by virsh (10)
+  --guests K   number of guests on the drained host (8)
+  --drains N   number of drains by Picket and by virsh (3)
 
-death: SIGKILL of the guest's QEMU until Picket noticed it, until the agent's start was called, until that was done. Aim: called
-under 300.
-migration: picket migrate until it is done, and virsh migrate with the same options, each of its own guest, in turn;
-overheadMs is the difference of each pair. Aim: under 300.
-drain: picket standby --wait, and as many guests of the same kind moved by as many virsh at once. Aim: no slower. live: no
-guest was stopped for it.
+death: time from SIGKILL of the guest's QEMU until Picket detects it, calls the agent's start, and finishes the start.
+Target: called under 300.
+migration: duration of picket migrate, alternating with virsh migrate of another guest with the same options.
+overheadMs is the difference within each pair. Target: under 300.
+drain: duration of picket standby --wait, compared with concurrent virsh migrations of the same number of guests.
+Target: no slower. live means that no guest was stopped.
 
-Asked all the time, no guest may ever execute on both hosts; if one does, there is no result. All times are in ms.`;
+Both hosts are polled throughout, and the benchmark fails if a guest ever runs on both. All times are in ms.`;
 
 const { numbers } = options(HELP, { runs: 10, guests: 8, drains: 3 });
 const missing = await libvirtMissing();
@@ -32,7 +32,7 @@ const drained = Array.from({ length: numbers.guests }, (_, index) => `d${index +
 const plans: Record<string, GuestPlan> = { g1: { home: 'n1' }, g2: { home: 'n1' } };
 for (const name of drained) plans[name] = { home: 'n1' };
 
-/** Guests that are not Picket's, running on n1. */
+/** Starts unmanaged guests on n1. */
 async function ownGuests(hosts: GuestHosts, names: readonly string[]): Promise<readonly Guest[]> {
   return await Promise.all(
     names.map(async (name) => {
@@ -64,7 +64,7 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
   }
   await hosts.libvirt.virsh('n1', 'destroy', plain.name);
   await hosts.libvirt.virsh('n2', 'destroy', plain.name);
-  // They would be drained, too: more than virsh has to move.
+  // Otherwise Picket would drain these too, and move more guests than virsh.
   const control = await hosts.control('n1');
   for (const name of ['g1', 'g2']) await control.service({ verb: 'disable', service: `vm:${name}` });
 
@@ -80,7 +80,7 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
       await Promise.all(others.map((guest) => virshMigration(hosts, guest, from, to)));
       drainedByVirsh.push(performance.now() - begin);
     };
-    // Whoever goes second finds the hosts still busy with what the first has left.
+    // Alternate the order, because the second drain runs while the hosts are still cleaning up after the first.
     const isFirst = run % 4 >= 2;
     if (!isFirst) await byVirshNow();
     drainedByPicket.push(await drain(hosts, from, drained));

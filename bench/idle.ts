@@ -1,4 +1,4 @@
-/** bench:idle. What a cluster of two costs while nothing happens: CPU, memory, packets and bytes, per node. */
+/** bench:idle measures the CPU, memory and network use of each node in an idle two-node cluster. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,28 +14,28 @@ import { cpuSeconds, memoryMiB } from './lib/usage.ts';
 
 const HELP = `Usage: npm run bench:idle -- [--seconds N] [--services K] [--keepalive MS]
 
-Two real daemons with K services (1), keepalive 1 s. The benchmark moves into a network namespace of its own (as root, or where
-user namespaces are allowed), so that the loopback interface carries nothing but the cluster; where it can't,
-"ownNetwork" is false and the packets include everyone's. CPU includes the daemons' children that have ended.`;
+Run two real daemons with K services (1) and a keepalive of 1 s. As root, or where user namespaces are allowed, the
+benchmark runs in its own network namespace, so that loopback carries only cluster traffic. Otherwise "ownNetwork" is
+false and the packet counts include other programs. CPU time includes the daemons' exited children.`;
 
 const INSIDE = 'PICKET_BENCH_INSIDE';
 const { numbers } = options(HELP, { seconds: 30, services: 1, keepalive: 1_000 });
 
-/** Starts itself again inside a namespace; returns if that is not possible. */
+/** Runs this program again inside a namespace. Returns only if that is not possible. */
 function moveInside(): void {
   const flags = process.getuid?.() === 0 ? ['--net'] : ['--net', '--user', '--map-root-user'];
   const script = 'ip link set lo up && exec "$@"';
-  const words = [...flags, 'sh', '-c', script, 'sh', process.execPath, ...process.argv.slice(1)];
+  const args = [...flags, 'sh', '-c', script, 'sh', process.execPath, ...process.argv.slice(1)];
   const probe = spawnSync('unshare', [...flags, 'sh', '-c', 'ip link set lo up'], { stdio: 'ignore' });
   if (probe.status !== 0) return;
-  const { status } = spawnSync('unshare', words, {
+  const { status } = spawnSync('unshare', args, {
     stdio: 'inherit',
     env: { ...process.env, [INSIDE]: '1' },
   });
   process.exit(status ?? 1);
 }
 
-/** What went over the loopback interface, each packet counted once. */
+/** The traffic on the loopback interface, with each packet counted once. */
 function traffic(): { readonly packets: number; readonly bytes: number } {
   const line =
     readFileSync('/proc/net/dev', 'latin1')
@@ -91,7 +91,7 @@ try {
       cpuPercent: rate(((after.cpu[index] ?? 0) - (before.cpu[index] ?? 0)) * 100),
       rssMiB: memoryMiB(pids[index] ?? 0),
     })),
-    // Both nodes send the same heartbeats; half of the wire's traffic is each one's.
+    // Both nodes send the same heartbeats, so each accounts for half of the traffic.
     perNode: {
       packetsPerSecond: rate((after.traffic.packets - before.traffic.packets) / 2),
       bytesPerSecond: rate((after.traffic.bytes - before.traffic.bytes) / 2),

@@ -1,4 +1,4 @@
-/** bench:membership. What agreement costs: view changes, the ledger's replication, datagrams, CPU of sixteen nodes. */
+/** bench:membership measures view changes, ledger replication, datagram sizes, and the CPU use of sixteen nodes. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,19 +12,21 @@ import { killOne, listenAs, startCluster, type ViewChange, whole } from './lib/v
 
 const HELP = `Usage: npm run bench:membership -- [options]
 
-Real daemons on loopback addresses, without services.
+Run real daemons on loopback addresses, without services.
 
-  --runs N        deaths per cluster size (6); every other one is the coordinator's
-  --keepalive MS  of the clusters whose nodes are killed (200); twice that and twice deadtime for more than 8 nodes
+  --runs N        node failures per cluster size (6); every second one kills the coordinator
+  --keepalive MS  for the failure runs (200); keepalive and deadtime are doubled above 8 nodes
   --deadtime MS   (1000)
-  --nodes N       the largest cluster (16); 2 and 5 are measured as well
-  --services K    records in one batch of the ledger (1000)
-  --seconds S     how long CPU is measured, at keepalive 1 s (20)
+  --nodes N       size of the largest cluster (16); 2 and 5 nodes are also measured
+  --services K    records per ledger batch (1000)
+  --seconds S     length of the CPU measurement, at a keepalive of 1 s (20)
 
-viewChange: from SIGKILL of a node until the view without it is active on all others, less deadtime, in keepalives.
-ledger: a batch of K records from the coordinator to a second process over a TLS session, both on disk; less the bare durable
-write of a file of that size. datagramBytes: UDP payload of the heartbeats that a dead node's address is sent. cpuPercent: of
-one core, per node; agentsPercent: of the fence devices' checks that fell into that time.`;
+viewChange: time from SIGKILL of a node until the new view is active on all other nodes, minus deadtime, in keepalives.
+ledger: time to replicate K records to a second process over TLS and store them on both, minus a plain durable write
+of the same size.
+datagramBytes: UDP payload size of the heartbeats sent to a dead node's address.
+cpuPercent: CPU use per node, relative to one core.
+agentsPercent: CPU use of the fence device checks during that period.`;
 
 const { numbers } = options(HELP, {
   runs: 6,
@@ -35,7 +37,7 @@ const { numbers } = options(HELP, {
   seconds: 20,
 });
 
-/** A node more that did not get its turn within deadtime, because all of them share a few processors. */
+/** How many runs may be spoiled by another node missing deadtime, because all nodes share a few CPUs. */
 const DISTURBED_LIMIT = 5;
 
 async function viewChanges(nodes: number) {
@@ -86,24 +88,24 @@ interface LedgerRun {
 
 const LEDGER_RUNS = 12;
 const LEDGER_DEADLINE_MS = 120_000;
-/** At its start every node asks every fence device once. */
+/** Long enough for every node's initial check of every fence device. */
 const SETTLE_MS = 15_000;
 
 async function ledger() {
   progress(`ledger: ${numbers.services} records in one batch, ${LEDGER_RUNS} times`);
-  const folder = mkdtempSync(join(tmpdir(), 'picket-bench-'));
+  const directory = mkdtempSync(join(tmpdir(), 'picket-bench-'));
   const port = 20_000 + Math.floor(Math.random() * 10_000);
   const script = join(import.meta.dirname, 'lib/ledger-member.ts');
   const members = [1, 2].map((id) => {
-    const words = [
+    const args = [
       script,
       `${id}`,
-      join(folder, `${id}`),
+      join(directory, `${id}`),
       `${numbers.services}`,
       `${LEDGER_RUNS}`,
       `${port}`,
     ];
-    return spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+    return spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   });
   const end = (): void => {
     for (const member of members) member.kill('SIGKILL');
@@ -112,12 +114,12 @@ async function ledger() {
   const runs: LedgerRun[] = [];
   const read = members.map(async ({ stdout }) => {
     for await (const line of createInterface({ input: stdout })) runs.push(JSON.parse(line) as LedgerRun);
-    end(); // the coordinator has done its runs
+    end(); // The coordinator has finished its runs.
   });
   await Promise.all(read);
   clearTimeout(tooLong);
-  rmSync(folder, { recursive: true, force: true });
-  // The first one meets code that was never run before, as a failover may.
+  rmSync(directory, { recursive: true, force: true });
+  // The first run executes cold code, as a failover may.
   const [first, ...warm] = runs;
   if (first === undefined || warm.length !== LEDGER_RUNS - 1)
     throw new Error('the ledger was not replicated');

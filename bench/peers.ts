@@ -1,4 +1,4 @@
-/** bench:peers. The same failovers by Picket, by Pacemaker with Corosync and by Heartbeat, in one run on one machine. */
+/** bench:peers compares the same failovers under Picket, Pacemaker with Corosync, and Heartbeat on one machine. */
 import { existsSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { labMissing } from '#test/lab/lab.ts';
@@ -12,21 +12,21 @@ import { type Contender, measure, type Takeover } from './peers/rounds.ts';
 
 const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
 
-Needs root, and installs nothing: a peer that is missing is left out. SIGKILL for a whole node; the other one fences it through
-ipmi_sim and starts its services. Each ratio is the peer's median by Picket's: above 1, Picket is faster. overheadMs: Picket's
-time from its verdict to the start (verdictToStartMs), less that of the calls of the fence agent.
+Kill a whole node with SIGKILL, and measure how the survivor fences it through ipmi_sim and starts its services.
+Requires root. Installs nothing, and skips a cluster manager that is missing. Each ratio is that manager's median divided
+by Picket's, so above 1 Picket is faster. overheadMs is Picket's verdictToStartMs minus the fence agent's run time.
 
-  --runs N   how often (5)
+  --runs N   number of runs (5)
   --rows     (all)
-    failover   kill to the start of one service; Picket with its built-in fence_ipmi
-    ipmilan    the same, Picket with fence_ipmilan as Pacemaker has it
-    lighter    as failover, but Picket's survivor carries less than the node that dies
-    watchdog   as lighter, and Picket feeds the watchdogs of the BMCs
-    hundred    fence confirmed to the start of the last of 100 services, the same fence and resource agents for all
+      failover   time from kill to the start of one service; Picket uses its built-in fence_ipmi
+      ipmilan    the same, but Picket uses fence_ipmilan, as Pacemaker does
+      lighter    like failover, but Picket's survivor has the lower fencing priority
+      watchdog   like lighter, and Picket feeds the BMC watchdogs
+      hundred    time from the confirmed fence to the last of 100 starts, with the same fence and resource agents for all
   --peers    (all)
-    pacemaker        Corosync's token 1 s, fence_ipmilan with power_wait=0
-    pacemaker-quick  also what suits two nodes only: consensus 100 ms; and the node stays off. Not in hundred
-    heartbeat        keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
+      pacemaker        Corosync token 1 s, fence_ipmilan with power_wait=0
+      pacemaker-quick  also tuned for two nodes: consensus 100 ms, and the node stays off. Not in hundred
+      heartbeat        keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
 
 interface Row {
   readonly picket: PicketSetup;
@@ -67,9 +67,9 @@ const present = PEERS.filter(({ name, needs }) => {
   if (missing !== undefined) skipped[name] = `${missing} is not installed`;
   return missing === undefined;
 });
-for (const [name, why] of Object.entries(skipped)) progress(`${name}: left out, ${why}`);
+for (const [name, why] of Object.entries(skipped)) progress(`${name}: skipped because ${why}`);
 
-/** Rows with as many services are measured together, and share the runs of their peers. */
+/** Rows with the same number of services are measured together, and share the runs of the other cluster managers. */
 async function compare(services: number, rows: readonly Row[]): Promise<readonly object[]> {
   const peersOf = (row: Row): readonly Peer[] => row.peers.filter((peer) => present.includes(peer));
   const own = new Map(rows.map((row) => [row, picketContender(row.picket)]));

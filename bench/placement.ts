@@ -1,6 +1,6 @@
 /**
- * bench:placement. What the coordinator's decisions cost: a node for each of many services, and new nodes for those of a
- * node that has died. The real desk with its machines, ranking and rules; nothing is stored or started.
+ * bench:placement measures the coordinator's decisions: placing many services, and relocating those of a dead node. It
+ * uses the real controller, state machines, ranking and rules, but stores and starts nothing.
  */
 import { performance } from 'node:perf_hooks';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
@@ -14,9 +14,9 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:placement -- [--runs N] [--services K] [--nodes M] [--dying D]
 
-Times in ms: \`place\`, a node for each of K services (1000) over M nodes (16) with failover domains, priorities, groups,
-dependencies and exclusive ones among them; \`death\`, the same for D services (60) of a node that has been fenced. \`first\`
-is the first of the process, when nothing is compiled yet. Decisions only: no ledger, no agents.`;
+Measure placement decisions, without a ledger or agents. \`place\` places K services (1000) on M nodes (16), with failover
+domains, priorities, groups, dependencies and exclusive services. \`death\` places the D services (60) of a fenced node.
+\`first\` is the first run in the process, before JIT compilation. All times are in ms.`;
 
 const { numbers } = options(HELP, { runs: 7, services: 1_000, nodes: 16, dying: 60 });
 
@@ -35,7 +35,7 @@ function domains(nodes: number): readonly FailoverDomain[] {
   }));
 }
 
-/** One in ten depends on its neighbour, groups of four keep together, pairs keep apart, some need a node to be well. */
+/** A mix of dependencies, groups of four kept together, pairs kept apart, and services that need a healthy node. */
 function services(count: number, nodes: number): readonly Named[] {
   return Array.from({ length: count }, (_, at): Named => {
     const kind = at % 20;
@@ -56,7 +56,7 @@ function services(count: number, nodes: number): readonly Named[] {
 
 interface Scene {
   readonly desk: ServiceController;
-  /** Entries handed in to be stored: `starting service:s1 on 2`. */
+  /** The keys of the entries submitted to the ledger. */
   readonly decided: string[];
 }
 
@@ -93,14 +93,14 @@ function timed(work: () => void): number {
 function placeAll(config: ClusterConfig): number {
   const { desk } = scene(config, 0);
   const ms = timed(() => desk.begin());
-  // What depends on another service waits until that is up, the second of a pair for the first.
+  // A dependent service waits for its dependency, and the second service of a pair waits for the first.
   const placed = config.services.filter(({ id }) => desk.entry(id)?.owner !== 0).length;
   desk.stop();
   if (placed < config.services.length * 0.9) throw new Error(`only ${placed} services were placed`);
   return ms;
 }
 
-/** The last node is gone; its services are spread over the others in the order of their priority. */
+/** Removes the last node. Its services are spread over the other nodes in priority order. */
 function die(config: ClusterConfig, dying: number): number {
   const victim = config.nodes.length;
   const { desk, decided } = scene(config, victim);
@@ -132,7 +132,7 @@ const config: ClusterConfig = {
   ...clusterConfig({ nodes: numbers.nodes, services: services(numbers.services, numbers.nodes) }),
   domains: domains(numbers.nodes),
 };
-// Nobody waits for these in the same process: each kind has its own first time.
+// Both measurements share a process, and each reports its own first run.
 const deaths = Array.from({ length: numbers.runs }, () => die(config, numbers.dying));
 progress(`death: ${deaths.map((ms) => ms.toFixed(1)).join(' ')}`);
 const placements = Array.from({ length: numbers.runs }, () => placeAll(config));

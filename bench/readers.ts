@@ -1,4 +1,4 @@
-/** bench:readers. What others ask of a daemon, as fast as they can, and how late its heartbeats get by that. */
+/** bench:readers measures how much a flood of API requests delays a daemon's heartbeats. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,9 +12,10 @@ import { progress, report } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:readers -- [--seconds N] [--services K] [--clients C]
 
-Two real daemons with K services (1000) at the times of cluster.xml.example. For N seconds (10) each, a process of its own asks
-one of them in every way that cost it its heartbeats before. Reported for each: the latest heartbeat that the other node had of
-it, the longest pause of its own, and the longest answer at control.sock, in ms. Aim: no heartbeat later than a quarter of warntime.`;
+Run two real daemons with K services (1000) and the timing of cluster.xml.example. A separate process applies each load
+that once delayed heartbeats to one daemon, for N seconds (10). For each load, report the largest heartbeat delay at the
+peer, the daemon's longest stall, and the slowest response on control.sock, in ms.
+Target: no heartbeat is delayed by more than a quarter of warntime.`;
 
 const { numbers } = options(HELP, { seconds: 10, services: 1_000, clients: 200 });
 const WARNTIME = 3_000;
@@ -28,21 +29,21 @@ function services(count: number, more = ''): string {
 
 interface Load {
   readonly name: string;
-  /** Words for lib/crowd.ts: connections, and how many requests each writes at once. */
+  /** Arguments for lib/crowd.ts: the number of connections, the requests per write, and the path. */
   readonly crowd?: readonly [clients: number, pipelined: number, path: string];
-  /** Asked again and again at control.sock: the text of a file. */
+  /** Returns the file to diff repeatedly through control.sock. */
   readonly diff?: (xml: string) => string;
 }
 
 const LOADS: readonly Load[] = [
-  { name: 'nobody asks' },
-  { name: 'clients that ask again at once', crowd: [numbers.clients, 1, '/v1/status'] },
+  { name: 'no clients' },
+  { name: 'clients polling without a pause', crowd: [numbers.clients, 1, '/v1/status'] },
   { name: 'one write of 1,200 requests', crowd: [1, 1_200, '/v1/status'] },
   { name: 'many such writes', crowd: [numbers.clients, 1_200, '/v1/status'] },
-  { name: 'all events, again and again', crowd: [numbers.clients, 1, '/v1/events?after=0'] },
+  { name: 'all events, repeatedly', crowd: [numbers.clients, 1, '/v1/events?after=0'] },
   { name: 'config diff of a long file', diff: (xml) => xml.replace(/<rm>[\s\S]*<\/rm>/, services(4_000)) },
   {
-    name: 'config diff of a file full of slips',
+    name: 'config diff of a file full of errors',
     diff: (xml) => xml.replace(/<rm>[\s\S]*<\/rm>/, services(4_000, ' keep_apart="g" keep_together="g"')),
   },
 ];

@@ -1,4 +1,4 @@
-/** bench:services. Two hundred real OCF resources over two nodes; one node dies; how long until all of its run on the other. */
+/** bench:services measures the failover of a two-node cluster with 200 real OCF resources. */
 import { options } from './lib/args.ts';
 import { bmcStage } from './lib/bmc-stage.ts';
 import { type DummyTimes, dummiesXml, dummyFailover, dummyStart } from './lib/dummies.ts';
@@ -7,18 +7,18 @@ import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:services -- [options]
 
-Real daemons and the real agent ocf:heartbeat:Dummy (Debian package resource-agents), which is run for every start, stop and
-check. Half of the services prefer each node. Each run: both nodes are powered on, all services start; then everything on one
-node is killed, it is fenced, and its half starts on the other. Every run checks that none started before the fence was
-confirmed, and that the survivor owns all of them in the end.
+Run real daemons with the agent ocf:heartbeat:Dummy (Debian package resource-agents), which is executed for every start,
+stop and check. Half of the services prefer each node. Each run powers on both nodes, waits for all services, kills one
+node, and waits until it is fenced and its services start on the peer. It verifies that no service started before the
+fence was confirmed, and that the survivor owns all services at the end.
 
-  --runs N        how often (3)
-  --services K    services over both nodes (200)
+  --runs N        number of runs (3)
+  --services K    total number of services (200)
   --keepalive MS  (200)
   --deadtime MS   (1000)
-  --bmc           nodes are network namespaces with ipmi_sim as BMC; needs root
+  --bmc           use network namespaces with ipmi_sim as BMC; requires root
 
-All times are in ms, of one clock.`;
+All times are in ms, from one clock.`;
 
 const { numbers, flags } = options(HELP, { runs: 3, services: 200, keepalive: 200, deadtime: 1_000 }, [
   'bmc',
@@ -49,8 +49,8 @@ async function measure(): Promise<DummyTimes> {
 const times: DummyTimes[] = [];
 for (let run = 0; run < numbers.runs; run++) {
   const time = await measure();
-  const words = Object.entries(time).map(([name, ms]) => `${name} ${ms.toFixed(1)}`);
-  progress(`run ${run + 1}: ${words.join(', ')}`);
+  const parts = Object.entries(time).map(([name, ms]) => `${name} ${ms.toFixed(1)}`);
+  progress(`run ${run + 1}: ${parts.join(', ')}`);
   times.push(time);
 }
 const of = (pick: (time: DummyTimes) => number) => spread(times.map(pick));

@@ -1,4 +1,4 @@
-/** bench:soak. Two daemons under every load at once, for minutes: does a heartbeat come late, does anything grow, does a secret get out? */
+/** bench:soak runs two daemons under every load for minutes, and checks for late heartbeats, growth and leaked secrets. */
 import { type ChildProcess, execFileSync, fork, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -18,17 +18,20 @@ import { memoryMiB } from './lib/usage.ts';
 
 const HELP = `Usage: npm run bench:soak -- [--minutes N] [--services K]
 
-Two real daemons with K services (1000) at the times of cluster.xml.example. For N minutes (20) clients read and follow their status
-as fast as they can, long files are compared, versions of cluster.xml pushed, services moved, one service fails every few seconds and
-prints a password, and strangers send garbage to their ports. As root the daemons get the scheduling that picket.service gives. Ends with 1 when a heartbeat came later than a quarter of warntime, a
-node was called late, memory, descriptors or files grew, or a password of cluster.xml stood in anything that left the daemons.`;
+Run two real daemons with K services (1000) and the timing of cluster.xml.example for N minutes (20). Clients poll and
+follow the status at full speed, diff large files, push cluster.xml versions and move services. One service fails every
+few seconds and prints a password, and unauthenticated senders send garbage to the cluster ports. As root, the daemons
+get the scheduling policy of picket.service.
+
+Exits with 1 if a heartbeat was delayed by more than a quarter of warntime, a node was declared late, memory or
+descriptor use grew, or a password from cluster.xml appeared in any daemon output.`;
 
 const { numbers } = options(HELP, { minutes: 20, services: 1_000 });
 const WARNTIME = 3_000;
 const MINUTE = 60_000;
 const random = createRandom();
-const word = (name: string): string => `${name}-${Buffer.from(random.bytes(9)).toString('base64url')}`;
-const SECRETS = { fence: word('fence'), service: word('service'), webhook: word('webhook') };
+const secretFor = (name: string): string => `${name}-${Buffer.from(random.bytes(9)).toString('base64url')}`;
+const SECRETS = { fence: secretFor('fence'), service: secretFor('service'), webhook: secretFor('webhook') };
 
 function services(count: number, priority: number): string {
   const list = Array.from({ length: count }, (_, index) => {
@@ -40,14 +43,14 @@ function services(count: number, priority: number): string {
 <service name="flaps"><process name="flaps" env="PASSWORD=${SECRETS.service}" ${flaps}/></service></rm>`;
 }
 
-/** All that left the daemons, as far as it holds a secret: where it was, and which one. */
+/** Each secret that appeared in daemon output, and where. */
 const leaks = new Set<string>();
 function search(place: string, text: string): void {
   for (const [name, secret] of Object.entries(SECRETS))
     if (text.includes(secret)) leaks.add(`${name} in ${place}`);
 }
 
-const told = createServer((request, response) => {
+const webhook = createServer((request, response) => {
   let body = '';
   request.on('data', (data: Buffer) => {
     body += data.toString();
@@ -57,8 +60,8 @@ const told = createServer((request, response) => {
     response.end();
   });
 });
-await new Promise<void>((listening) => told.listen(0, '127.0.0.1', listening));
-const hook = `http://127.0.0.1:${(told.address() as AddressInfo).port}/${SECRETS.webhook}`;
+await new Promise<void>((listening) => webhook.listen(0, '127.0.0.1', listening));
+const hook = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/${SECRETS.webhook}`;
 
 const cluster = await prepareCluster(
   {
@@ -87,8 +90,8 @@ const begun = performance.now();
 const end = begun + numbers.minutes * MINUTE;
 const longest: Record<string, number> = {};
 
-/** One thing again and again, with the time that it took at most; what is refused is an answer, too. */
-async function again(what: string, pause: number, ask: () => Promise<unknown>): Promise<void> {
+/** Repeats a request until the end of the run, and records its longest duration. An error is treated as a response. */
+async function repeat(what: string, pause: number, ask: () => Promise<unknown>): Promise<void> {
   while (performance.now() < end) {
     const from = performance.now();
     const answer = await ask().catch((error: unknown) => error);
@@ -102,20 +105,20 @@ const children: ChildProcess[] = [];
 const readOnly = n1.socket.replace('control.sock', 'status.sock');
 
 function crowd(clients: number, pipelined: number, path: string): void {
-  const words = [readOnly, clients, pipelined, path].map(String);
-  children.push(fork(new URL('lib/crowd.ts', import.meta.url), words));
+  const args = [readOnly, clients, pipelined, path].map(String);
+  children.push(fork(new URL('lib/crowd.ts', import.meta.url), args));
 }
 
-function watch(...words: readonly string[]): void {
+function watch(...args: readonly string[]): void {
   const program = join(import.meta.dirname, '../bin/picket');
-  const child = spawn(program, ['--socket', n1.socket, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(program, ['--socket', n1.socket, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (data: Buffer) => search(`picket ${words.join(' ')}`, data.toString()));
+    stream.on('data', (data: Buffer) => search(`picket ${args.join(' ')}`, data.toString()));
   children.push(child);
 }
 
-/** Garbage at both ports of the daemons. */
-async function strangers(): Promise<void> {
+/** Sends garbage to the daemons' UDP and TCP ports. */
+async function sendGarbage(): Promise<void> {
   const addresses = [...first.matchAll(/ ip="([\d.]+)"/g)].map(([, ip = '']) => ip);
   const port = Number(/udpport="(\d+)"/.exec(first)?.[1]);
   const socket = createSocket('udp4');
@@ -131,8 +134,8 @@ async function strangers(): Promise<void> {
   socket.close();
 }
 
-function bytesIn(folder: string): number {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
+function bytesIn(directory: string): number {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .reduce((sum, { parentPath, name }) => {
       const found = statSync(join(parentPath, name), { throwIfNoEntry: false });
@@ -140,7 +143,7 @@ function bytesIn(folder: string): number {
     }, 0);
 }
 
-/** The thread that sends the heartbeats, as picket.service has it. */
+/** Gives the heartbeat thread the scheduling policy of picket.service. */
 function schedule(node: LocalNode): void {
   const pid = String(node.pid());
   if (process.getuid?.() === 0) execFileSync('chrt', ['--reset-on-fork', '--rr', '--pid', '10', pid]);
@@ -154,7 +157,7 @@ interface Sample {
 
 function sample(node: LocalNode): Sample {
   const pid = node.pid();
-  if (pid === undefined) throw new Error(`${node.name} has ended:\n${node.logTail(20)}`);
+  if (pid === undefined) throw new Error(`the daemon on ${node.name} exited:\n${node.logTail(20)}`);
   return {
     memoryMiB: memoryMiB(pid),
     descriptors: readdirSync(`/proc/${pid}/fd`).length,
@@ -162,7 +165,7 @@ function sample(node: LocalNode): Sample {
   };
 }
 
-/** From the second quarter to the last one: by then everything has been used once. */
+/** Compares the last quarter with the second, by which time every code path has warmed up. */
 function growth(
   samples: readonly Sample[],
   what: keyof Sample,
@@ -194,17 +197,17 @@ try {
     return await client.service({ verb: 'relocate', service, node, who: 'soak' });
   };
   await Promise.all([
-    again('status', 50, () => getStatus(n1.socket)),
-    again('config', 1_000, () => client.config.show()),
-    again('config diff', 2_000, () => client.config.diff(version(1_000_000), 'long.xml')),
-    again('config push', 20_000, async () => {
+    repeat('status', 50, () => getStatus(n1.socket)),
+    repeat('config', 1_000, () => client.config.show()),
+    repeat('config diff', 2_000, () => client.config.diff(version(1_000_000), 'long.xml')),
+    repeat('config push', 20_000, async () => {
       pushed += 1;
       return await client.config.push({ text: version(pushed), who: 'soak', why: '' });
     }),
-    again('relocate', 500, move),
-    again('explain', 300, () => other.explain('service:flaps')),
-    strangers(),
-    again('sample', MINUTE / 4, async () => {
+    repeat('relocate', 500, move),
+    repeat('explain', 300, () => other.explain('service:flaps')),
+    sendGarbage(),
+    repeat('sample', MINUTE / 4, async () => {
       samples.n1.push(sample(n1));
       samples.n2.push(sample(n2));
       const minutes = Math.round((performance.now() - begun) / MINUTE);
@@ -245,7 +248,7 @@ try {
   process.exitCode = good ? 0 : 1;
 } finally {
   for (const child of children) child.kill();
-  told.close();
-  told.closeAllConnections();
+  webhook.close();
+  webhook.closeAllConnections();
   await cluster.end();
 }

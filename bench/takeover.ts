@@ -1,4 +1,4 @@
-/** bench:takeover. A host with thirty guests: what its daemon costs while nothing happens, and how soon they all run on the other one. */
+/** bench:takeover measures the idle cost of a daemon with thirty guests, and how soon all of them run on the peer. */
 import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,14 +13,14 @@ import { cpuSeconds, memoryMiB } from './lib/usage.ts';
 
 const HELP = `Usage: npm run bench:takeover -- [--guests K] [--seconds S] [--busy]
 
-Two hosts (namespaces) with real daemons at keepalive 200 ms, a real libvirt each, ipmi_sim, and K guests (30) of 4 MiB under QEMU
-without KVM, all on one host. Needs root and the packages of the tests.
+Run two hosts (namespaces) with real daemons at a keepalive of 200 ms, a real libvirt each, and ipmi_sim. One host runs
+K guests (30) of 4 MiB under QEMU without KVM. Requires root and the test packages.
 
-  --seconds S  how long CPU and memory of that host's daemon are measured (20)
-  --busy       all processors but one are kept busy during the takeover
+  --seconds S  length of the CPU and memory measurement of that host's daemon (20)
+  --busy       keep all CPUs but one busy during the takeover
 
-Then the host dies. firstCalledMs, allStartedMs: from the confirmed fence until the first guest's start was called, and until the
-last one is done. No guest may ever execute on both hosts; if one does, there is no result.`;
+The host is then killed. firstCalledMs is the time from the confirmed fence until the first guest's start is called,
+and allStartedMs until the last start finishes. The benchmark fails if a guest ever runs on both hosts.`;
 
 const { numbers, flags } = options(HELP, { guests: 30, seconds: 20 }, ['busy']);
 const missing = await libvirtMissing();

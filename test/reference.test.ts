@@ -1,7 +1,7 @@
 /** References that are made from the sources are up to date, and what users copy from examples/monitoring uses what there is. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { METRICS } from '#src/api/metrics/catalogue.ts';
+import { METRICS } from '#src/api/metrics/catalog.ts';
 import { PAGES, withParts } from '../tools/reference/pages.ts';
 
 /** Labels that Prometheus adds, or its configuration in examples/monitoring. */

@@ -1,9 +1,9 @@
 /**
  * Completes package-lock.json after `npm install`.
  *
- * Some registries don't serve the binaries of every platform. npm then leaves those optional packages out of the lock
- * file, and `npm ci` refuses the file as incomplete. They are written here as npm would write them; they are never
- * installed on another platform than theirs.
+ * Some registries do not serve the binaries for every platform. npm then omits those optional packages from the lock
+ * file, and `npm ci` rejects the file as incomplete. This script adds them as npm would. They are only ever installed
+ * on their own platform.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 
@@ -18,7 +18,7 @@ interface Locked {
 }
 
 const SYSTEMS = ['aix', 'android', 'darwin', 'freebsd', 'linux', 'netbsd', 'openbsd', 'openharmony', 'sunos', 'win32'];
-const PROCESSORS = ['arm64', 'arm', 'ia32', 'loong64', 'mips64el', 'ppc64', 'riscv64', 's390x', 'wasm32', 'x64'];
+const ARCHITECTURES = ['arm64', 'arm', 'ia32', 'loong64', 'mips64el', 'ppc64', 'riscv64', 's390x', 'wasm32', 'x64'];
 
 const path = new URL('../package-lock.json', import.meta.url);
 const lock = JSON.parse(readFileSync(path, 'utf8')) as { packages: Record<string, Locked> };
@@ -27,7 +27,7 @@ for (const [parent, { optionalDependencies, dev }] of Object.entries(lock.packag
   for (const [name, version] of Object.entries(optionalDependencies ?? {})) {
     const key = `node_modules/${name}`;
     if (lock.packages[key] !== undefined || lock.packages[`${parent}/${key}`] !== undefined) continue;
-    lock.packages[key] = { version, cpu: named(PROCESSORS, name), ...(dev && { dev }), ...libc(name), optional: true, os: named(SYSTEMS, name) };
+    lock.packages[key] = { version, cpu: named(ARCHITECTURES, name), ...(dev && { dev }), ...libc(name), optional: true, os: named(SYSTEMS, name) };
     added++;
   }
 }
@@ -37,11 +37,11 @@ lock.packages = Object.fromEntries(root === undefined ? sorted : [root, ...sorte
 writeFileSync(path, `${JSON.stringify(lock, null, 2)}\n`);
 process.stdout.write(`${added} packages of other platforms added to package-lock.json\n`);
 
-/** Systems or processors that the package's name mentions. */
-function named(words: readonly string[], name: string): readonly string[] {
+/** Returns the operating systems or CPU architectures that appear in the package name. */
+function named(candidates: readonly string[], name: string): readonly string[] {
   const parts = name.split(/[-/]/);
-  const found = words.filter((word) => parts.includes(word));
-  if (found.length === 0) throw new Error(`package-lock.json lacks ${name}, whose platform its name does not tell`);
+  const found = candidates.filter((candidate) => parts.includes(candidate));
+  if (found.length === 0) throw new Error(`package-lock.json lacks ${name}, and its name does not identify a platform`);
   return found;
 }
 

@@ -1,6 +1,6 @@
 /**
- * `npm run grammar`: writes the RELAX NG schema, and the tables of docs/cluster-xml.md, from the grammar by which the
- * check reads (src/config/grammar). Run it after a change of the grammar or of an agent's attributes; a test compares.
+ * `npm run grammar` generates the RELAX NG schema and the tables in docs/cluster-xml.md from src/config/grammar. Run it
+ * after changing the grammar or an agent's attributes. A test verifies that the files are up to date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { agents } from '#src/agents/registry.ts';

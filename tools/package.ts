@@ -1,6 +1,6 @@
 /**
- * `npm run package [-- --output FOLDER]`: Picket with its Node.js as .deb, .rpm and .tar.gz, for the architecture of this
- * machine. The same sources and the same SOURCE_DATE_EPOCH (default: the time of the commit) give the same files.
+ * `npm run package [-- --output DIRECTORY]` builds .deb, .rpm and .tar.gz packages, with Node.js, for this machine's
+ * architecture. The build is reproducible for the same sources and SOURCE_DATE_EPOCH (default: the commit time).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * `npm run reference`: writes what docs/ has from the sources: conditions, events, metrics, routes of the HTTP API. Run it after a
- * change of their catalogues; a test compares. `npm run grammar` does the same for cluster.xml.
+ * `npm run reference` generates the tables of conditions, events, metrics and HTTP routes in docs/. Run it after
+ * changing their catalogs. A test verifies that they are up to date. `npm run grammar` does the same for cluster.xml.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { openApi } from './reference/openapi.ts';

@@ -1,4 +1,4 @@
-/** A process that plays random scenarios for `npm run sim`: a seed comes as a message, what came of it goes back. */
+/** A worker process for `npm run sim`. It receives a seed, runs that random scenario, and returns the outcome. */
 import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { runSimulation } from '#src/sim/scenario/run.ts';
 import type { Asked, Played } from './sim/seeds.ts';
@@ -10,5 +10,5 @@ process.on('message', ({ seed, nodes, trace }: Asked) => {
     process.send?.(played);
   });
 });
-// Nobody waits for the rest when the parent process is gone.
+// Without the parent process, the remaining results have no reader.
 process.on('disconnect', () => process.exit(0));

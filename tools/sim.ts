@@ -1,12 +1,13 @@
 /**
- * `npm run sim`: random scenarios from seeds, or scenario files, in the simulated world.
+ * `npm run sim` runs random scenarios or scenario files in the simulator.
  *
  *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- [--update] test/scenarios/*.scenario
  *   npm run sim -- --sabotage NAME|all [--jobs J]
  *
- * `--with '<drbd'` plays seeds whose cluster.xml has that text; several: all of them. The last line is one JSON object. Exit code 0: no rule
- * broke; 1: one did, or a file is not as it says; 2: bad arguments.
+ * `--with '<drbd'` selects seeds whose cluster.xml contains that text. If repeated, all texts must match. The last line
+ * of output is a JSON object. The exit code is 0 on success, 1 for a violated rule or a failed scenario file, and 2 for
+ * invalid arguments.
  */
 import { parseArgs } from 'node:util';
 import { playFiles } from './sim/files.ts';
@@ -44,7 +45,7 @@ function read(): Promise<number> {
   }
   const minutes = number('minutes', values.minutes, [0.01, 1e6]);
   return playSeeds({
-    // With a budget of time there is no other limit unless it is given.
+    // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
     nodes: whole('nodes', values.nodes, [2, 16]),
@@ -61,7 +62,7 @@ async function sabotage(name: string, jobs: number): Promise<number> {
   const { SABOTAGES } = await import('./sabotage/list.ts');
   const names = SABOTAGES.map((one) => one.name);
   if (name !== 'all' && !names.includes(name)) {
-    throw new WrongArguments(`there is no sabotage "${name}"; there is: all, ${names.join(', ')}`);
+    throw new WrongArguments(`unknown sabotage "${name}". Valid names: all, ${names.join(', ')}`);
   }
   const { summary } = await runSabotages([name], { jobs, told: (line) => console.log(line) });
   console.log(JSON.stringify(summary));
@@ -89,8 +90,8 @@ function whole(
   throw new WrongArguments(`--${name} must be a whole number, not "${text}"`);
 }
 
-/** parseArgs throws TypeErrors with a code for what it does not know. */
-function isWrong(error: unknown): error is Error {
+/** parseArgs reports invalid arguments as a TypeError with a code. */
+function isUsageError(error: unknown): error is Error {
   return (
     error instanceof WrongArguments || (error instanceof TypeError && 'code' in error && isArgsCode(error.code))
   );
@@ -103,7 +104,7 @@ function isArgsCode(code: unknown): boolean {
 try {
   process.exitCode = await read();
 } catch (error) {
-  if (!isWrong(error)) throw error;
+  if (!isUsageError(error)) throw error;
   console.error(`${error.message}\n${USAGE}`);
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-/** Options of the benchmarks: `--name value` with whole numbers, flags, and `--name a,b` to pick among words. */
+/** Parses benchmark options: `--name N` for integers, flags, and `--name a,b` for lists of choices. */
 import { parseArgs } from 'node:util';
 
 export interface Options<N extends string, F extends string, L extends string> {
@@ -8,8 +8,8 @@ export interface Options<N extends string, F extends string, L extends string> {
 }
 
 /**
- * Prints `help` and exits for --help; exits 2 with a message for anything it does not know. `defaults` are the numbers' values.
- * `choices`: the words of each list; one that is not given has them all.
+ * Prints `help` and exits for --help, and exits with 2 for an invalid argument. `defaults` holds the default of each
+ * number. `choices` holds the valid values of each list, which defaults to all of them.
  */
 export function options<N extends string, F extends string = never, L extends string = never>(
   help: string,
@@ -43,13 +43,13 @@ export function options<N extends string, F extends string = never, L extends st
     const value = text === undefined ? defaults[name] : Number(text);
     return Number.isInteger(value) && value > 0
       ? value
-      : fail(`--${name} needs a whole number above 0, not "${text}"`);
+      : fail(`--${name} must be a positive integer, not "${text}"`);
   };
   const list = (name: L): readonly string[] => {
-    const words = values[name] === undefined ? choices[name] : String(values[name]).split(',');
-    const unknown = words.find((word) => !choices[name].includes(word));
+    const selected = values[name] === undefined ? choices[name] : String(values[name]).split(',');
+    const unknown = selected.find((choice) => !choices[name].includes(choice));
     return unknown === undefined
-      ? words
+      ? selected
       : fail(`--${name} takes ${choices[name].join(', ')}, not "${unknown}"`);
   };
   return {

@@ -1,4 +1,4 @@
-/** The stage with BMCs: daemons in namespaces, each with an ipmi_sim that holds its power. Needs root and the lab's packages. */
+/** A stage of daemons in namespaces, each powered through an ipmi_sim BMC. Requires root and the lab's packages. */
 import { chmod, cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Events, followEvents } from '#test/lab/control.ts';
@@ -25,7 +25,10 @@ async function install(lab: Lab, options: StageOptions, ipmilan: boolean): Promi
   for (const node of lab.nodes) await lab.install(node, `exec ${picketd(lab, node, home)}\n`);
 }
 
-/** `ipmilan`: the real fence_ipmilan with power_wait=0; else one ipmitool call per action. Rejects where the lab can't run. */
+/**
+ * `ipmilan` selects the real fence_ipmilan with power_wait=0 instead of one ipmitool call per action. Rejects if the
+ * lab cannot run on this machine.
+ */
 export async function bmcStage(options: StageOptions, ipmilan: boolean): Promise<Stage> {
   const missing = await labMissing();
   if (missing !== undefined) throw new Error(`--bmc ${missing}`);
@@ -51,7 +54,7 @@ export async function bmcStage(options: StageOptions, ipmilan: boolean): Promise
     },
     socket: () => lab.inside(SURVIVOR, SOCKET),
     async kill() {
-      await lab.setBootDelay(VICTIM, 'never'); // the run ends before it would be back
+      await lab.setBootDelay(VICTIM, 'never'); // The run ends before the node would be back.
       return lab.kill(VICTIM);
     },
     logs: async () => (await Promise.all(lab.nodes.map((node) => lab.output(node)))).join('\n').slice(-5_000),

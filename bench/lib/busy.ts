@@ -1,8 +1,8 @@
-/** Keeps the machine's other processors busy, as the guests of a host do. */
+/** Keeps the machine's other CPUs busy, as guests would on a real host. */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 
-/** One loop for each processor but one, for as long as the benchmark lives. */
+/** Starts a busy loop on all CPUs but one. The loops exit with the benchmark. */
 export function keepBusy(): void {
   for (let count = 1; count < availableParallelism(); count++) {
     const loop = `while kill -0 ${process.pid}; do :; done`;

@@ -1,17 +1,17 @@
-/** Clients that ask as fast as they are answered: SOCKET CLIENTS PIPELINED PATH. Runs until it is ended. */
+/** Clients that send requests in a tight loop until killed. Arguments: SOCKET CLIENTS PIPELINED PATH. */
 import { connect } from 'node:net';
 
 const [path = '', clients = '1', pipelined = '1', url = '/'] = process.argv.slice(2);
-const question = `GET ${url} HTTP/1.1\r\nhost: x\r\n\r\n`.repeat(Number(pipelined));
+const request = `GET ${url} HTTP/1.1\r\nhost: x\r\n\r\n`.repeat(Number(pipelined));
 const END = Buffer.from('}\n');
 
-/** Every answer ends with `}` and a line end, and has none within. */
+/** Every response ends with `}` and a newline, a sequence that occurs nowhere else in it. */
 function ask(): void {
   const socket = connect(path);
   let left = Number(pipelined);
   const next = (): void => {
     left = Number(pipelined);
-    socket.write(question);
+    socket.write(request);
   };
   socket.on('connect', next);
   socket.on('data', (data) => {
@@ -19,7 +19,7 @@ function ask(): void {
     if (left <= 0) next();
   });
   socket.on('error', () => {});
-  // Refused, or closed over too much: a crowd comes again.
+  // Reconnect if the daemon refused the connection or closed it for exceeding a limit.
   socket.on('close', () => setTimeout(ask, 20));
 }
 

@@ -1,12 +1,12 @@
-/** Calls of DRBD's tools on the hosts of the laboratory: what was called there, when, and for how long. */
+/** Records the calls to the DRBD tools on lab hosts, with their start and end times. */
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import type { Lab } from '#test/lab/lab.ts';
 
 export interface ToolCall {
-  /** `drbdadm primary`: without the resource and options. */
+  /** The command without the resource and options, such as `drbdadm primary`. */
   readonly what: string;
-  /** ms since 1970, to 10 ms. */
+  /** In ms since 1970, with a resolution of 10 ms. */
   readonly begin: number;
   /** Undefined while it runs. */
   readonly end: number | undefined;
@@ -15,7 +15,7 @@ export interface ToolCall {
 
 const FILE = '/run/drbd-calls';
 
-/** Before the first boot of a lab with DRBD: its tools note when they begin and end. A file read costs them less than a clock. */
+/** Instruments the DRBD tools. Call it before the first boot. The tools read /proc/uptime, which is their cheapest clock. */
 export async function noteCalls(lab: Lab): Promise<void> {
   const note = `sub note {
   open(my $clock, '<', '/proc/uptime'); my ($now) = split ' ', <$clock>;
@@ -33,15 +33,15 @@ note('begin'); END { note($? ? 'failed' : 'done') }
   }
 }
 
-/** Those that began at or after `since`, ms since 1970, in this boot of the host. */
+/** Returns the calls in the host's current boot that began at or after `since`, in ms since 1970. */
 export async function callsOf(lab: Lab, node: string, since: number): Promise<readonly ToolCall[]> {
   const booted = Date.now() - 1_000 * Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]);
   const text = await readFile(await lab.inside(node, FILE), 'utf8').catch(() => '');
   const calls = new Map<string, ToolCall>();
   for (const line of text.split('\n').slice(0, -1)) {
-    const [now, pid = '', phase, ...words] = line.split(' ');
+    const [now, pid = '', phase, ...args] = line.split(' ');
     const at = booted + 1_000 * Number(now);
-    const [tool, command] = words.filter((word) => !word.startsWith('-'));
+    const [tool, command] = args.filter((arg) => !arg.startsWith('-'));
     const begun = calls.get(pid);
     if (phase === 'begin')
       calls.set(pid, { what: `${tool} ${command}`, begin: at, end: undefined, failed: false });

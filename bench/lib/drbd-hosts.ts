@@ -1,4 +1,4 @@
-/** Two hosts of the laboratory with services that are a DRBD device each and nothing else, all of them on one host. */
+/** Two lab hosts whose services each consist of one DRBD device. All services run on one host. */
 import { type Events, followEvents, getStatus } from '#test/lab/control.ts';
 import { installDrbd, type LabDrbd } from '#test/lab/drbd.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
@@ -18,7 +18,7 @@ export interface DeviceHosts {
   end(): Promise<void>;
 }
 
-/** Resolves before the first boot. The services prefer n1 and stay where they are. `parallel`: max_parallel of cluster.xml. */
+/** Resolves before the first boot. The services prefer n1 and do not fail back. `parallel` sets max_parallel. */
 export async function createDeviceHosts(count: number, parallel: number): Promise<DeviceHosts> {
   const names = Array.from({ length: count }, (_, index) => `r${index + 1}`);
   const lab = await createLab({ password: PASSWORD });
@@ -30,7 +30,7 @@ export async function createDeviceHosts(count: number, parallel: number): Promis
     await lab.destroy();
   };
   try {
-    // Only for the disks: no guest is ever started on them.
+    // libvirt only provides the disks. No guest is started.
     const libvirt = await installLibvirt(lab);
     const devices = await installDrbd(lab);
     drbd = devices;
@@ -42,9 +42,9 @@ export async function createDeviceHosts(count: number, parallel: number): Promis
     await writeKey(lab);
     await writeCluster(lab, {
       name: 'devices',
-      // Nobody is to be taken for dead who only starts thirty programs on a busy machine.
+      // A node must not be declared dead just because it starts thirty programs on a busy machine.
       timing: { keepalive: '200ms', warntime: '2s', deadtime: '6s', initdead: '20s' },
-      // No node is shot that could shoot back.
+      // The victim is always dead already, so there is no fence race.
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
       fence: { agent: 'fence_ipmi' },
       rm: rmXml(names, parallel),
@@ -61,12 +61,12 @@ export async function createDeviceHosts(count: number, parallel: number): Promis
         return events;
       },
       async settled(on) {
-        const look = async (): Promise<true | undefined> => {
+        const check = async (): Promise<true | undefined> => {
           const { view, services } = await getStatus(await lab.inside(on, SOCKET));
           const runs = services.filter(({ owner, state }) => owner === on && state === 'started').length;
           return view?.members.length === 2 && runs === count ? true : undefined;
         };
-        await until(`all services on ${on}`, () => look().catch(() => undefined), 120_000, undefined, 200);
+        await until(`all services on ${on}`, () => check().catch(() => undefined), 120_000, undefined, 200);
         for (const name of names)
           for (const node of lab.nodes)
             await devices.when(

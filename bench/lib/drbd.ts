@@ -1,4 +1,4 @@
-/** What bench:drbd measures: each function is one measurement, in ms of the machine's clock. */
+/** The measurements of bench:drbd, one per function, in wall-clock ms. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Events } from '#test/lab/control.ts';
@@ -10,7 +10,7 @@ import { spread } from './stats.ts';
 
 const now = (): number => performance.timeOrigin + performance.now();
 
-/** Calls of DRBD's tools on both hosts in a time without any change. */
+/** Returns the calls to the DRBD tools on both hosts during an idle period. */
 export async function quietCalls({ lab }: DeviceHosts, seconds: number): Promise<readonly ToolCall[]> {
   const since = now();
   await sleep(seconds * 1_000);
@@ -21,13 +21,13 @@ export interface TakeOver {
   /** From the confirmed fence to the first promotion, and to the last. */
   readonly fencedToFirst: number;
   readonly fencedToLast: number;
-  /** Calls of DRBD's tools on the other host between the fence and the last promotion. */
+  /** The number of calls to the DRBD tools on the survivor between the fence and the last promotion. */
   readonly calls: number;
-  /** Where the time went. */
+  /** A breakdown of the time. */
   readonly steps: readonly string[];
 }
 
-/** The host dies that has all devices; resolves when the other one has promoted all `count`. */
+/** Kills the host that has all devices, and resolves when the survivor has promoted all `count` of them. */
 export async function takeOver(
   { lab, drbd }: DeviceHosts,
   events: Events,
@@ -62,28 +62,28 @@ export async function takeOver(
     fencedToLast: Math.max(...times),
     calls: calls.length,
     steps: [
-      `starts begun ${words(begun)} after the fence, done ${words(times)}`,
-      `a start took ${words(started.map(({ data }) => Number(data?.['ms'])))}`,
+      `starts begun ${format(begun)} after the fence, done ${format(times)}`,
+      `a start took ${format(started.map(({ data }) => Number(data?.['ms'])))}`,
       ...byCommand(calls),
     ],
   };
 }
 
-function words(times: readonly number[]): string {
+function format(times: readonly number[]): string {
   const { min, median, max } = spread(times);
   return `${min}..${median}..${max} ms`;
 }
 
-/** How often each of the tools was called meanwhile, and how long it ran. */
+/** Summarizes the number and duration of the calls for each command. */
 function byCommand(calls: readonly ToolCall[]): readonly string[] {
   const kinds = Map.groupBy(calls, ({ what, failed }) => `${what}${failed ? ' (refused)' : ''}`);
   return [...kinds].map(([what, all]) => {
     const took = all.map(({ begin, end = begin }) => end - begin);
-    return `${all.length} times ${what}: ${words(took)}`;
+    return `${all.length} times ${what}: ${format(took)}`;
   });
 }
 
-/** By an operator's directive, until the daemon says that it is done. */
+/** Times a migrate command until the daemon reports completion. */
 export async function migration(hosts: GuestHosts, service: string, to: string): Promise<number> {
   const control = await hosts.control('n1');
   const begin = now();
@@ -92,7 +92,7 @@ export async function migration(hosts: GuestHosts, service: string, to: string):
   return now() - begin;
 }
 
-/** From now on until both hosts allow one Primary only. */
+/** Measures the time until both hosts allow only one Primary. */
 export async function twoAllowed({ lab, drbd }: GuestHosts, resource: string): Promise<number> {
   const begin = now();
   const both = (): boolean => lab.nodes.some((node) => drbd.side(node, resource).allowTwoPrimaries);

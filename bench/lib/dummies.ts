@@ -1,4 +1,4 @@
-/** Services of ocf:heartbeat:Dummy, half of them at home on each node, and what becomes of them when one node dies. */
+/** ocf:heartbeat:Dummy services, half of which prefer each node, and their failover when one node dies. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { SURVIVOR, VICTIM } from './services.ts';
@@ -16,7 +16,7 @@ export interface DummyTimes {
   readonly killToAllStarted: number;
 }
 
-/** <rm> with `count` services d1 .. dN; those with odd numbers belong to the victim. */
+/** Returns an <rm> with `count` services d1 .. dN. The odd-numbered ones prefer the victim. */
 export function dummiesXml(count: number): string {
   const domain = (name: string, node: string, other: string): string =>
     `<failoverdomain name="${name}" ordered="1"><failoverdomainnode name="${node}" priority="1"/>` +
@@ -35,7 +35,7 @@ ${services.join('\n')}
   </rm>`;
 }
 
-/** When the last of `count` different services started, of those that started after `since`; ms since 1970. */
+/** Resolves with the time at which `count` different services have started after `since`, in ms since 1970. */
 async function allStarted(stage: Stage, since: number, count: number): Promise<number> {
   const isStart = ({ name, at }: ClusterEvent): boolean => name === 'service.started' && at >= since;
   const last = await stage.events.wait(
@@ -50,12 +50,12 @@ async function allStarted(stage: Stage, since: number, count: number): Promise<n
   return last.at;
 }
 
-/** Resolves when all services run, with the time at which the last one did, ms since 1970. */
+/** Resolves with the time at which the last service started, in ms since 1970. */
 export function dummyStart(stage: Stage, count: number): Promise<number> {
   return allStarted(stage, 0, count);
 }
 
-/** Kills the victim. Rejects when its services don't all come, or one comes before the fence was confirmed. */
+/** Kills the victim. Rejects if one of its services does not start, or starts before the fence is confirmed. */
 export async function dummyFailover(stage: Stage, count: number): Promise<Omit<DummyTimes, 'start'>> {
   const { events } = stage;
   const before = await getStatus(await stage.socket());

@@ -9,9 +9,9 @@ import type { Stage } from './stage.ts';
 export interface FailoverTimes {
   /** Kill to the verdict. */
   readonly detection: number;
-  /** The time the fence agent itself took, over all its calls between the verdict and the first start. */
+  /** The run time of all fence agent calls between the verdict and the first start. */
   readonly agent: number;
-  /** Kill to start, less both. */
+  /** Kill to start, minus `detection` and `agent`. */
   readonly overhead: number;
   /** Kill to the first start command running. */
   readonly killToStart: number;
@@ -37,23 +37,23 @@ function covered(calls: readonly AgentCall[], from: number, to: number): number 
 const isMeasured = (event: ClusterEvent): boolean =>
   event.service !== undefined && event.service !== 'service:anchor';
 
-/** Resolves with the event by which that many services have been reported as started, of those that `counts`. */
+/** Resolves with the event that brings the number of started services to `services`. `counts` filters the events. */
 function allStarted(
   events: Events,
   services: number,
   counts: (event: ClusterEvent) => boolean = () => true,
 ): Promise<ClusterEvent> {
   const started = new Set<string | undefined>();
-  // Each event is looked at once: with a thousand services anything more takes the processors from the daemons.
-  let looked = 0;
+  // Examine each event only once. With a thousand services, rescanning would take CPU time from the daemons.
+  let examined = 0;
   return until(
     `${services} services started`,
     () => {
-      for (const event of events.seen.slice(looked)) {
+      for (const event of events.seen.slice(examined)) {
         if (event.name === 'service.started' && counts(event)) started.add(event.service);
         if (started.size >= services) return event;
       }
-      looked = events.seen.length;
+      examined = events.seen.length;
       return undefined;
     },
     120_000,
@@ -66,15 +66,15 @@ function allStarted(
   );
 }
 
-/** Waits until every service runs where it belongs and both nodes are members. */
+/** Waits until every service runs on its preferred node and both nodes are members. */
 export async function settled(stage: Stage, services: number, anchor: boolean): Promise<void> {
   await allStarted(stage.events, services + (anchor ? 1 : 0));
   await until('their start commands', () => (starts(stage.folder, 0).size >= services ? true : undefined));
 }
 
 /**
- * Kills the victim and waits for its services on the survivor. Rejects with the events when they don't come within a minute,
- * or with "STARTED BEFORE THE FENCE" when one came too early.
+ * Kills the victim and waits for its services to start on the survivor. Rejects with the events on a timeout, or with
+ * "STARTED BEFORE THE FENCE" if a service started too early.
  */
 export async function failover(stage: Stage, services: number): Promise<FailoverTimes> {
   const { events } = stage;
@@ -100,7 +100,7 @@ export async function failover(stage: Stage, services: number): Promise<Failover
   });
   const start = Math.min(...begun);
   const shots = agentCalls(stage.folder, killed).filter((call) => call.begin < start);
-  // The proof the start rests on: the order off, given to the agent and done, after the failure.
+  // A start is safe only if the agent completed a power-off after the failure.
   const off = shots.find((call) => call.action === 'off' || call.action === 'reboot');
   if (off === undefined || start < off.end || start < fenced.at - 1) {
     const what = `kill ${killed}, off ${off?.begin} to ${off?.end}, confirmed ${fenced.at}, first start ${start}`;

@@ -1,19 +1,19 @@
-/** What bench:guests measures on two hosts with real libvirts: each function is one measurement, in ms of the machine's clock. */
+/** The measurements of bench:guests on two hosts with real libvirt daemons, one per function, in wall-clock ms. */
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { type Guest, libvirtUri } from '#test/lab/libvirt.ts';
 
 const now = (): number => performance.timeOrigin + performance.now();
 
 export interface DeathTimes {
-  /** From the death of its QEMU until Picket said that it is gone. */
+  /** From the death of QEMU until Picket reported the failure. */
   readonly noticed: number;
   /** From the death until the agent's start was called. */
   readonly called: number;
-  /** From the death until it was started again, as libvirt and the agent see it. */
+  /** From the death until libvirt and the agent reported the guest as started. */
   readonly started: number;
 }
 
-/** Kills the QEMU of a guest that counts; resolves when it counts again. */
+/** Kills the guest's QEMU process, and resolves when the guest's counter advances again. */
 export async function death(hosts: GuestHosts, node: string, name: string): Promise<DeathTimes> {
   await hosts.guest(name).ticks();
   const events = hosts.events(node);
@@ -37,7 +37,7 @@ export async function death(hosts: GuestHosts, node: string, name: string): Prom
   return times;
 }
 
-/** By virsh alone, with the options that the agent uses. The guest is not Picket's. */
+/** Times a virsh migration of an unmanaged guest, with the options that the agent uses. */
 export async function virshMigration(
   hosts: GuestHosts,
   guest: Pick<Guest, 'name'>,
@@ -55,7 +55,7 @@ export async function virshMigration(
   return now() - begin;
 }
 
-/** By an operator's directive to the daemon, until it says that it is done. */
+/** Times a migrate command until the daemon reports completion. */
 export async function picketMigration(hosts: GuestHosts, name: string, to: string): Promise<number> {
   const control = await hosts.control('n1');
   const begin = now();
@@ -64,7 +64,7 @@ export async function picketMigration(hosts: GuestHosts, name: string, to: strin
   return now() - begin;
 }
 
-/** An operator's standby, until nothing is left there. */
+/** Times a standby command until all services have left the node. */
 export async function drain(hosts: GuestHosts, node: string, names: readonly string[]): Promise<number> {
   const to = node === 'n1' ? 'n2' : 'n1';
   const control = await hosts.control(to);

@@ -1,4 +1,4 @@
-/** What the benchmarks run: Picket as its package has it, made from the checkout as it is now. */
+/** The benchmarks run the current checkout, installed with the same layout as the package. */
 import { join } from 'node:path';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { installPicket, ROOT } from '#test/lab/install.ts';
@@ -6,14 +6,14 @@ import { installPicket, ROOT } from '#test/lab/install.ts';
 const HOME = join(ROOT, 'node_modules/.cache/picket-bench');
 let made: Promise<void> | undefined;
 
-/** Folder of the installation. Its compile cache is empty, as after an install: the first start of each program fills it. */
+/** Returns the installation directory. As after a real install, each program's first start fills the compile cache. */
 export async function installed(): Promise<string> {
   made ??= installPicket(HOME);
   await made;
   return HOME;
 }
 
-/** Command of the installed daemon, with the scheduling that its unit gives it. */
+/** The command line of the installed daemon, with the scheduling policy of its unit. */
 export async function installedDaemon(): Promise<readonly string[]> {
   return [...AS_UNIT, `${await installed()}/bin/picketd`];
 }

@@ -12,7 +12,7 @@ import { createFiles } from '#src/host/files.ts';
 import { createLog } from '#src/host/log.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
-import { createDurableFolder } from '#src/membership/durable-folder.ts';
+import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { mergeLedgers } from '#src/membership/ledger.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { Membership } from '#src/membership/membership.ts';
@@ -29,8 +29,8 @@ const address = (node: number) => ({ host: `127.77.0.${node}`, port });
 
 const files = createFiles();
 const log = createLog({ level: 'warn', journal: false });
-await files.makeFolder(folder, 0o700);
-const durable = createDurableFolder(files, folder, log);
+await files.makeDirectory(folder, 0o700);
+const durable = createDurableDirectory(files, folder, log);
 const store = createLedgerStore(files, durable, log);
 const { state } = await store.load();
 
@@ -103,7 +103,7 @@ const membership: Membership = new Membership({
     ledgerStored() {},
     handle: async () => ({ type: 'done' }),
     peerChanged() {},
-    peerSaysAgain() {},
+    peerAnnouncementChanged() {},
     barred: () => undefined,
   },
   ports: {

@@ -1,6 +1,6 @@
 /**
- * The services that the benchmarks measure, the anchor beside them, and the files in which their times end up.
- * One clock for everything: this machine's, in ms since 1970.
+ * The measured services, the anchor service, and the files that record their timestamps. All times are from this
+ * machine's clock, in ms since 1970.
  */
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,11 +10,11 @@ export const VICTIM = 'n2';
 export const SURVIVOR = 'n1';
 
 /**
- * <rm> with `count` services s1 .. on the victim. With `anchor` the survivor carries a service that outweighs all of
- * them together: in a race between two nodes it is the heavier, so it need not wait before it shoots.
+ * Returns an <rm> with `count` services s1 .. sN on the victim. With `anchor`, the survivor runs a service that gives it
+ * the higher fencing priority, so it fences without a delay.
  */
-export function rmXml(folder: string, count: number, anchor: boolean): string {
-  const script = writeStampScript(folder);
+export function rmXml(directory: string, count: number, anchor: boolean): string {
+  const script = writeStampScript(directory);
   const domain = (name: string, node: string, other: string): string =>
     `<failoverdomain name="${name}" ordered="1"><failoverdomainnode name="${node}" priority="1"/>` +
     `<failoverdomainnode name="${other}" priority="2"/></failoverdomain>`;
@@ -33,15 +33,18 @@ ${anchor ? `${first}\n` : ''}${services.join('\n')}
 }
 
 /** The trivial start command: appends its time and its name to one file, then sleeps. */
-function writeStampScript(folder: string): string {
-  const script = join(folder, 'stamp-and-sleep');
-  writeFileSync(script, `#!/bin/sh\necho "$(date +%s%N) $1" >>'${startFile(folder)}'\nexec sleep 1000000\n`);
+function writeStampScript(directory: string): string {
+  const script = join(directory, 'stamp-and-sleep');
+  writeFileSync(
+    script,
+    `#!/bin/sh\necho "$(date +%s%N) $1" >>'${startFile(directory)}'\nexec sleep 1000000\n`,
+  );
   chmodSync(script, 0o755);
   return script;
 }
 
-const startFile = (folder: string): string => join(folder, 'start.stamps');
-const agentFile = (folder: string): string => join(folder, 'agent.stamps');
+const startFile = (directory: string): string => join(directory, 'start.stamps');
+const agentFile = (directory: string): string => join(directory, 'agent.stamps');
 
 function lines(file: string): readonly string[] {
   try {
@@ -52,9 +55,9 @@ function lines(file: string): readonly string[] {
 }
 
 /** Time of the first start of each measured service at or after `since`. */
-export function starts(folder: string, since: number): ReadonlyMap<string, number> {
+export function starts(directory: string, since: number): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
-  for (const line of lines(startFile(folder))) {
+  for (const line of lines(startFile(directory))) {
     const [nanos = '', name = ''] = line.split(' ');
     const at = Number(nanos) / 1e6;
     if (name !== 'anchor' && at >= since && !found.has(name)) found.set(name, at);
@@ -62,9 +65,9 @@ export function starts(folder: string, since: number): ReadonlyMap<string, numbe
   return found;
 }
 
-/** A fence agent that stamps begin and end of each call around the command that does the work. */
-export function stampedAgent(command: string, folder: string): string {
-  // As little as possible before the first stamp and after the last: all of that counts as Picket's overhead.
+/** Returns a fence agent that wraps `command` and records the start and end time of each call. */
+export function stampedAgent(command: string, directory: string): string {
+  // Do as little as possible outside the two timestamps, because that time is attributed to Picket's overhead.
   return `#!/bin/sh
 begin=$(date +%s%N)
 input=$(cat)
@@ -76,7 +79,7 @@ case $input in
   *action=reboot*) action=reboot ;;
   *) action=status ;;
 esac
-echo "$begin $(date +%s%N) $action" >>'${agentFile(folder)}'
+echo "$begin $(date +%s%N) $action" >>'${agentFile(directory)}'
 exit $code
 `;
 }
@@ -88,8 +91,8 @@ export interface AgentCall {
 }
 
 /** Finished calls of the agent that began at or after `since`. */
-export function agentCalls(folder: string, since: number): readonly AgentCall[] {
-  return lines(agentFile(folder))
+export function agentCalls(directory: string, since: number): readonly AgentCall[] {
+  return lines(agentFile(directory))
     .map((line) => line.split(' '))
     .map(([begin, end, action = '']) => ({ begin: Number(begin) / 1e6, end: Number(end) / 1e6, action }))
     .filter(({ begin }) => begin >= since);

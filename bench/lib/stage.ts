@@ -1,4 +1,4 @@
-/** Where a failover is measured: two real daemons, the services on the victim, and a fence agent whose time is stamped. */
+/** A stage is the setup for a failover measurement: two real daemons, services on the victim, and a timed fence agent. */
 import { join } from 'node:path';
 import { prepareCluster } from '#src/apps/cli/demo/cluster.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -12,24 +12,24 @@ export interface StageOptions {
   readonly services: number;
   readonly keepaliveMs: number;
   readonly deadtimeMs: number;
-  /** Whether the survivor carries the anchor (see rmXml). */
+  /** Whether the survivor runs the anchor service (see rmXml). */
   readonly anchor: boolean;
-  /** Another <rm> than the measured services and the anchor. */
+  /** Replaces the default <rm> of measured services and anchor. */
   readonly rm?: (folder: string) => string;
 }
 
 export interface Stage {
-  /** Where the stamps are. */
+  /** The directory of the timestamp files. */
   readonly folder: string;
-  /** Powers both nodes on at once; resolves with the time just before, ms since 1970. */
+  /** Powers on both nodes concurrently. Resolves with the time just before that, in ms since 1970. */
   boot(): Promise<number>;
   /** Events of the node that survives. */
   readonly events: Events;
-  /** Its control socket; the node is powered on. */
+  /** The survivor's control socket. The node must be powered on. */
   socket(): Promise<string>;
-  /** Everything on the victim dies at once; resolves with the time of it. */
+  /** Kills all processes on the victim, and resolves with the time of the kill. */
   kill(): Promise<number>;
-  /** What the daemons logged last, for a failure's message. */
+  /** The end of the daemons' logs, for error messages. */
   logs(): Promise<string>;
   end(): Promise<void>;
 }
@@ -43,7 +43,7 @@ export const timing = ({ keepaliveMs, deadtimeMs }: Pick<StageOptions, 'keepaliv
 
 const QUICK_AGENT = join(import.meta.dirname, 'fence-quick.sh');
 
-/** Daemons on loopback addresses, a power switch that kills processes. Needs nothing. */
+/** Runs the daemons on loopback addresses, with a fence agent that kills processes. Has no prerequisites. */
 export async function loopbackStage(options: StageOptions): Promise<Stage> {
   const cluster = await prepareCluster(
     {
@@ -69,7 +69,7 @@ export async function loopbackStage(options: StageOptions): Promise<Stage> {
       const at = Date.now();
       for (const node of [survivor, victim]) {
         node.start((how) => {
-          if (how !== 'killed by SIGKILL') progress(`the daemon of ${node.name} ended: ${how}`);
+          if (how !== 'killed by SIGKILL') progress(`the daemon on ${node.name} exited: ${how}`);
         });
       }
       return at;

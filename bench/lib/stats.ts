@@ -1,4 +1,4 @@
-/** What every benchmark says of a series of measurements, and the one line in which it says it. */
+/** Summary statistics and output for the benchmarks. */
 
 export interface Spread {
   readonly min: number;
@@ -6,7 +6,7 @@ export interface Spread {
   readonly max: number;
 }
 
-/** Of at least one number; rounded to a tenth. */
+/** Requires at least one value. Results are rounded to one decimal place. */
 export function spread(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (index: number): number => sorted[index] ?? Number.NaN;

@@ -1,16 +1,16 @@
-/** What a process has cost so far, read from /proc, or from that of a host of the laboratory. */
+/** Reads a process's resource use from /proc, on this machine or on a lab host. */
 import { readFileSync } from 'node:fs';
 
 const TICKS_PER_SECOND = 100; // USER_HZ: the same on every Linux that Node runs on
 
 export interface Cpu {
-  /** Seconds of the process itself. */
+  /** CPU seconds of the process itself. */
   readonly own: number;
-  /** Seconds of its children that have ended: agents. */
+  /** CPU seconds of its exited children, such as agents. */
   readonly children: number;
 }
 
-/** Since the process began. */
+/** Returns the CPU time since the process started. */
 export function cpuOf(pid: number, proc = '/proc'): Cpu {
   const stat = readFileSync(`${proc}/${pid}/stat`, 'latin1');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -19,7 +19,7 @@ export function cpuOf(pid: number, proc = '/proc'): Cpu {
   return { own: seconds(11, 12), children: seconds(13, 14) };
 }
 
-/** CPU seconds so far, children that have ended included. */
+/** Returns the total CPU seconds, including exited children. */
 export function cpuSeconds(pid: number, proc?: string): number {
   const { own, children } = cpuOf(pid, proc);
   return own + children;

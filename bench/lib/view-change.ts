@@ -1,4 +1,4 @@
-/** A cluster of any size on loopback addresses: how long a death takes to become a new view on all others, and what travels. */
+/** Measures view change times and heartbeat sizes in a cluster of any size on loopback addresses. */
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ export interface ClusterTiming {
   readonly deadtimeMs: number;
 }
 
-/** Real daemons n1 .. without services, all members of one view. Ends everything when that can't be reached. */
+/** Starts daemons n1 .. nN without services, and waits until all are in one view. Stops them all on failure. */
 export async function startCluster(
   count: number,
   { keepaliveMs, deadtimeMs }: ClusterTiming,
@@ -45,7 +45,7 @@ export async function startCluster(
   return cluster;
 }
 
-/** Boots what was fenced and powered on again; resolves when every node is a member of one view of all. */
+/** Boots the nodes that were fenced and powered on again, and resolves when all nodes are in one view. */
 export async function whole(cluster: Cluster): Promise<void> {
   const names = cluster.nodes.map(({ name }) => name).join();
   await until(
@@ -67,31 +67,31 @@ export async function whole(cluster: Cluster): Promise<void> {
 
 /** Times in ms from the kill. */
 export interface ViewChange {
-  /** The first of the others judges it dead. */
+  /** The first surviving node declares the victim dead. */
   readonly verdict: number;
-  /** The view without it is active on the last of the others. */
+  /** The view without the victim is active on all surviving nodes. */
   readonly active: number;
 }
 
 /**
- * Kills one node (the coordinator, or the one with the highest id that is not) and waits for the view without it on all
- * others. `meanwhile` runs before the node is started again; when this resolves all are members again.
+ * Kills the coordinator, or the other member with the highest ID, and waits for the new view on all surviving nodes.
+ * `whileDown` runs before the node restarts. Resolves when all nodes are members again.
  */
 export async function killOne(
   cluster: Cluster,
   who: 'coordinator' | 'member',
-  meanwhile: (victim: string) => Promise<void> = async () => {},
+  whileDown: (victim: string) => Promise<void> = async () => {},
 ): Promise<ViewChange> {
   const [first] = cluster.nodes;
   const { view } = await getStatus(first?.socket ?? '');
   const isVictim = ({ name }: { readonly name: string }): boolean =>
     (name === view?.coordinator) === (who === 'coordinator');
   const victim = cluster.nodes.findLast(isVictim);
-  if (victim === undefined) throw new Error('nobody to kill');
+  if (victim === undefined) throw new Error('no node to kill');
   const others = cluster.nodes.filter((node) => node !== victim);
   const followed = others.map((node) => followEvents(node.socket));
   try {
-    // The failure may come at any moment between two heartbeats; and the streams have to be there.
+    // Wait for the event streams to connect, and vary the point of failure between two heartbeats.
     await sleep(500 + Math.random() * 500);
     const killed = await victim.kill();
     const firstOf = async (name: string, fits: (members: readonly string[]) => boolean) => {
@@ -107,8 +107,8 @@ export async function killOne(
     };
     const active = await firstOf('view.active', (members) => !members.includes(victim.name));
     const verdicts = await firstOf('peer.dead', () => true);
-    await meanwhile(victim.name);
-    // The fence switches it off and on again: booting before would cost it its life.
+    await whileDown(victim.name);
+    // The fence power-cycles the node, which would kill a daemon that was started earlier.
     await whole(cluster);
     return { verdict: Math.min(...verdicts), active: Math.max(...active) };
   } finally {
@@ -116,7 +116,7 @@ export async function killOne(
   }
 }
 
-/** Bytes of the datagrams that the others send to a dead node's address on its first link, one of each at least. */
+/** Returns the sizes of the datagrams sent to a dead node's first address, at least one from each other node. */
 export async function listenAs(cluster: Cluster, name: string): Promise<readonly number[]> {
   const xml = readFileSync(join(cluster.folder, 'cluster.xml'), 'utf8');
   const node = xml.slice(xml.indexOf(`<clusternode name="${name}"`));
@@ -130,7 +130,9 @@ export async function listenAs(cluster: Cluster, name: string): Promise<readonly
     senders.add(from.address);
   });
   socket.bind({ address, port, exclusive: true });
-  await until('a heartbeat of each', () => (senders.size >= cluster.nodes.length - 1 ? true : undefined));
+  await until('a heartbeat from each node', () =>
+    senders.size >= cluster.nodes.length - 1 ? true : undefined,
+  );
   await new Promise<void>((resolve) => socket.close(() => resolve()));
   return sizes;
 }

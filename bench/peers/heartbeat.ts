@@ -1,4 +1,4 @@
-/** Heartbeat 3 with haresources and STONITH, at the same keepalive and deadtime as Picket beside it. */
+/** Heartbeat 3 with haresources and STONITH, with the same keepalive and deadtime as Picket. */
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { file, privateFolder } from './hosts.ts';
@@ -6,7 +6,7 @@ import type { Peer } from './peer.ts';
 
 function haCf(lab: Lab, node: string): string {
   const peer = lab.nodes.find((one) => one !== node) ?? '';
-  // cluster-glue's plugin can't choose a cipher suite, which lanplus needs with this BMC: IPMI 1.5.
+  // Use IPMI 1.5, because lanplus needs a cipher suite with this BMC, and cluster-glue's plugin cannot select one.
   const stonith = lab.nodes.map((one) => {
     const other = lab.nodes.find((candidate) => candidate !== one) ?? '';
     return `stonith_host ${one} external/ipmi ${other} ${lab.bmcAddress(other)} ${BMC_USER} s3cret lan`;
@@ -50,6 +50,6 @@ export const heartbeat: Peer = {
     const [state, resources] = stdout.split(/\s+/);
     return state === 'active' && resources !== undefined && resources !== '' && resources !== 'transition';
   },
-  // Its log has whole seconds.
+  // Heartbeat's log has a resolution of only one second.
   confirmed: async () => Number.NaN,
 };

@@ -1,20 +1,20 @@
-/** The hosts on which every cluster manager is measured: the same lab, the same resource agent, the same stamps. */
+/** Every cluster manager is measured on the same lab hosts, with the same resource agent and timestamps. */
 import { chmod, cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Lab } from '#test/lab/lab.ts';
 
-/** Shell: a tmpfs over the folder, with what the package keeps there, so that two nodes don't share it. */
-export function privateFolder(folder: string, owner = 'root:root', mode = '755'): string {
-  return `mkdir -p /run/seed ${folder} && cp -a ${folder}/. /run/seed/ && mount -t tmpfs -o mode=755 tmpfs ${folder} && cp -a /run/seed/. ${folder}/
-rm -rf /run/seed; chown ${owner} ${folder}; chmod ${mode} ${folder}`;
+/** Returns shell commands that replace a directory with a copy on tmpfs, so that the nodes do not share it. */
+export function privateFolder(directory: string, owner = 'root:root', mode = '755'): string {
+  return `mkdir -p /run/seed ${directory} && cp -a ${directory}/. /run/seed/ && mount -t tmpfs -o mode=755 tmpfs ${directory} && cp -a /run/seed/. ${directory}/
+rm -rf /run/seed; chown ${owner} ${directory}; chmod ${mode} ${directory}`;
 }
 
-/** Shell: the file with this text. */
+/** Returns shell commands that write a file. */
 export function file(path: string, text: string, mode = '644'): string {
   return `mkdir -p $(dirname ${path}); cat >${path} <<'PICKET_EOF'\n${text}\nPICKET_EOF\nchmod ${mode} ${path}`;
 }
 
-/** At each boot the hosts get ocf:picket:Stamp, and run the shell commands of `boot`. */
+/** Makes the hosts install ocf:picket:Stamp and run the shell commands from `boot` at each boot. */
 export async function equipHosts(lab: Lab, boot: (node: string) => string): Promise<void> {
   for (const name of ['stamp-ocf.sh', 'stamp-haresource.sh']) {
     await cp(join(import.meta.dirname, name), `${lab.shared}/${name}`);
@@ -44,7 +44,7 @@ export interface Start {
   readonly resource: string;
 }
 
-/** The starts that the resource agent has carried out so far. */
+/** Returns the starts that the resource agent has executed so far. */
 export async function startsOf(lab: Lab): Promise<readonly Start[]> {
   const text = await readFile(`${lab.shared}/starts`, 'utf8').catch(() => '');
   return text

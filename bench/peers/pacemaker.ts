@@ -1,4 +1,4 @@
-/** Pacemaker on Corosync, tuned: token 1000 ms, no waits in the fence agent, nothing that holds actions back. */
+/** Pacemaker on Corosync, tuned with a 1000 ms token, no waits in the fence agent, and no action throttling. */
 import { readFile } from 'node:fs/promises';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
@@ -9,7 +9,7 @@ const TOKEN_MS = 1_000;
 const ACTIONS_AT_A_TIME = 8;
 
 interface Tuning {
-  /** How long Corosync waits for the others to agree, after the token was lost. */
+  /** How long Corosync waits for consensus after losing the token. */
   readonly consensusMs: number;
   readonly action: 'reboot' | 'off';
 }
@@ -45,7 +45,7 @@ logging {
 }`;
 }
 
-/** The configuration both nodes find on their disks: a fence device each, and the resources. */
+/** The initial configuration on both nodes, with one fence device per node and the resources. */
 function cib(lab: Lab, { action }: Tuning, services: number): string {
   const devices = lab.nodes.map((node) => {
     const values = {
@@ -68,12 +68,12 @@ function cib(lab: Lab, { action }: Tuning, services: number): string {
     (name) =>
       `<primitive id="${name}" class="ocf" provider="picket" type="Stamp"><operations><op id="${name}-m" name="monitor" interval="60s"/></operations></primitive>`,
   );
-  // Enough to begin all on one node, too little to move them back there.
+  // This score starts all resources on one node, but is too low to move them back.
   const together = '<rsc_location id="l-all" rsc-pattern="^r" node="n2" score="1"/>';
   const properties = {
     'stonith-enabled': 'true',
     'stonith-action': action,
-    // As many as Picket. By default it runs two actions for each processor, and fewer on a loaded host.
+    // The same limit as Picket's. Pacemaker's default is two actions per CPU, and fewer on a loaded host.
     'node-action-limit': String(ACTIONS_AT_A_TIME),
     'load-threshold': '10000%',
     // Only the first boot waits for this.
@@ -121,9 +121,9 @@ function tuned(name: string, tuning: Tuning): Peer {
   };
 }
 
-/** With the consensus that Corosync derives from its token. */
+/** Uses the consensus timeout that Corosync derives from the token. */
 export const pacemaker: Peer = tuned('pacemaker', { consensusMs: 1.2 * TOKEN_MS, action: 'reboot' });
-/** corosync.conf(5) calls any consensus above `join` (50 ms) safe for two nodes. `off` does not wait for the power to be back. */
+/** Per corosync.conf(5), any consensus above `join` (50 ms) is safe for two nodes. `off` does not wait for power-on. */
 export const quickPacemaker: Peer = tuned('pacemaker-quick', { consensusMs: 100, action: 'off' });
 
 async function steady(lab: Lab, node: string): Promise<boolean> {
@@ -132,11 +132,12 @@ async function steady(lab: Lab, node: string): Promise<boolean> {
   return stdout.includes('S_IDLE');
 }
 
-/** The controller's word, which comes after the fencer's: the later of the two, in Pacemaker's favour. */
+/** Uses the controller's log line, which comes after the fencer's, so the choice favors Pacemaker. */
 async function confirmed(lab: Lab, node: string): Promise<number> {
   const log = await readFile(await lab.inside(node, '/var/log/pacemaker/pacemaker.log'), 'utf8');
   const line = log.split('\n').findLast((one) => /Peer \S+ was terminated/.test(one));
   const [, day, time] = /^(\w+ +\d+) ([\d:]+\.\d+)/.exec(line ?? '') ?? [];
-  if (time === undefined) throw new Error(`the log of ${node} has no fence with its ms: ${line}`);
+  if (time === undefined)
+    throw new Error(`the log of ${node} has no fence with a millisecond timestamp: ${line}`);
   return Date.parse(`${day} ${new Date().getFullYear()} ${time}`);
 }

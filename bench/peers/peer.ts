@@ -1,4 +1,4 @@
-/** Another cluster manager as a contender: one cluster for all rounds, whose dead node boots and joins again. */
+/** Another cluster manager as a contender. All rounds use one cluster, whose killed node reboots and rejoins. */
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
@@ -6,18 +6,18 @@ import { bootAll, equipHosts, otherThan, startsOf } from './hosts.ts';
 import type { Contender } from './rounds.ts';
 
 export interface Peer extends Pick<Contender, 'name' | 'settings'> {
-  /** Programs that must be there. */
+  /** The required programs. */
   readonly needs: readonly string[];
-  /** Shell commands that a node runs when it boots: private copies of the peer's folders, its files, its daemons. */
+  /** Shell commands for a node's boot, which create private directories and files and start the daemons. */
   boot(lab: Lab, node: string, services: number): string;
-  /** Whether this node sees both nodes as members and has nothing left to do. */
+  /** Whether this node sees both nodes as members and has no pending actions. */
   steady(lab: Lab, node: string): Promise<boolean>;
-  /** When this node last logged that it has fenced the other, ms since 1970. NaN where the log is too coarse for that. */
+  /** When this node last logged fencing its peer, in ms since 1970. NaN if the log's resolution is too coarse. */
   confirmed(lab: Lab, node: string): Promise<number>;
 }
 
-/** Pause between two looks at a cluster, each of which starts several programs. */
-const LOOK_MS = 400;
+/** The polling interval. Each poll starts several programs. */
+const POLL_MS = 400;
 
 export function peerContender(peer: Peer): Contender {
   let hosts: Promise<Lab> | undefined;
@@ -35,7 +35,7 @@ export function peerContender(peer: Peer): Contender {
         () => steadyHolder(peer, lab, services),
         60_000,
         () => lastOutput(lab, 2_000),
-        LOOK_MS,
+        POLL_MS,
       );
       return { lab, holder, confirmed: () => peer.confirmed(lab, otherThan(lab, holder)) };
     },

@@ -14,16 +14,16 @@ export interface PicketSetup {
   readonly name: string;
   /** The fence agent. */
   readonly agent: 'fence_ipmi' | 'fence_ipmilan';
-  /** Whether the survivor carries less than the node that dies, and so is the second in their race. */
+  /** Whether the survivor has the lower fencing priority, and so goes second in the fence race. */
   readonly isLighter?: boolean;
-  /** Whether the hosts feed the watchdogs of their BMCs, which are the lab's small ones then: ipmi_sim has none that works. */
+  /** Whether the hosts feed their BMC watchdogs. This selects the small BMC, because ipmi_sim's watchdog is broken. */
   readonly feedsBmc?: boolean;
 }
 
 const WATCHDOG_MS = 60_000;
 const TIMES = { keepaliveMs: 200, deadtimeMs: 1_000 };
-/** Pause between two looks at the status. */
-const LOOK_MS = 100;
+/** The status polling interval. */
+const POLL_MS = 100;
 
 export function picketContender({
   name,
@@ -59,21 +59,21 @@ export function picketContender({
 
   return {
     name,
-    settings: `keepalive 200 ms, deadtime 1 s, ${agent}, the survivor carries ${isLighter ? 'less' : 'more'}${feedsBmc ? ', BMCs with watchdogs' : ''}`,
+    settings: `keepalive 200 ms, deadtime 1 s, ${agent}, the survivor has the ${isLighter ? 'lower' : 'higher'} fencing priority${feedsBmc ? ', BMCs with watchdogs' : ''}`,
     async ready(services) {
-      // After a takeover the survivor carries all: that suits the next round only where the lighter node is to survive.
+      // After a takeover one node runs everything, so the cluster is reusable only if the lower priority is to survive.
       const hosts = isLighter && lab !== undefined ? lab : await create(services);
       await bootAll(hosts);
       const holder = await holderOf(hosts);
-      const told = (name: string, since: number): Promise<ClusterEvent> =>
+      const eventSince = (name: string, since: number): Promise<ClusterEvent> =>
         eventOf(hosts, otherThan(hosts, holder), name, since);
       return {
         lab: hosts,
         holder,
-        confirmed: async (since) => (await told('fence.succeeded', since)).at,
+        confirmed: async (since) => (await eventSince('fence.succeeded', since)).at,
         verdict: async (since) => ({
-          at: (await told('peer.dead', since)).at,
-          agentMs: Number((await told('fence.succeeded', since)).data?.['agentMs']),
+          at: (await eventSince('peer.dead', since)).at,
+          agentMs: Number((await eventSince('fence.succeeded', since)).data?.['agentMs']),
         }),
       };
     },
@@ -81,7 +81,7 @@ export function picketContender({
   };
 }
 
-/** A turn of the race is as long as a shot was seen to take; until both nodes have been fenced once, 5 s are assumed. */
+/** The fence delay depends on measured fence times. Until both nodes have been fenced once, Picket assumes 5 s. */
 async function fenceEach(lab: Lab, home: string): Promise<void> {
   await bootAll(lab);
   for (const node of lab.nodes) {
@@ -96,7 +96,7 @@ async function fenceEach(lab: Lab, home: string): Promise<void> {
   }
 }
 
-/** Resolves with the node of the measured services, once both nodes are members and everything is started. */
+/** Resolves with the node that runs the measured services, once both nodes are members and all services are started. */
 function holderOf(lab: Lab): Promise<string> {
   const statusOf = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
   const isSteady = ({ view, services }: StatusDocument): boolean =>
@@ -111,7 +111,7 @@ function holderOf(lab: Lab): Promise<string> {
     },
     60_000,
     () => lastOutput(lab, 2_000),
-    LOOK_MS,
+    POLL_MS,
   );
 }
 
@@ -124,7 +124,7 @@ async function eventOf(lab: Lab, node: string, wanted: string, since: number): P
   }
 }
 
-/** The measured services on the victim; unless it is to be the lighter, one on the survivor that outweighs them all. */
+/** Puts the measured services on the victim and, unless `isLighter`, an anchor that outweighs them on the survivor. */
 function rm(count: number, isLighter: boolean): string {
   const service = (name: string, node: string, priority: number): string =>
     `<service name="${name}" domain="on-${node}" priority="${priority}"><ocf name="${name}" agent="ocf:picket:Stamp"/></service>`;

@@ -1,6 +1,6 @@
 /**
- * Measures several cluster managers in rounds. Booting and joining is mostly waiting, so the peers do that at once; then each loses a
- * node in its turn while the others idle. So whatever else the machine does meets all of them alike.
+ * Measures several cluster managers in rounds. Booting and joining is mostly waiting, so the other managers do it
+ * concurrently. Each cluster then loses a node while the rest are idle, so background load affects all of them equally.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from '#test/lab/lab.ts';
@@ -11,11 +11,11 @@ import { otherThan, startsOf } from './hosts.ts';
 
 export interface Contender {
   readonly name: string;
-  /** How it is tuned, in words for the result. */
+  /** A description of its tuning, for the report. */
   readonly settings: string;
-  /** Resolves when both nodes are members with nothing left to do, and one of them runs that many services. */
+  /** Resolves when both nodes are idle members and one of them runs that many services. */
   ready(services: number): Promise<Cluster>;
-  /** Takes down what `ready` has made. */
+  /** Destroys the cluster that `ready` created. */
   end(): Promise<void>;
 }
 
@@ -23,9 +23,9 @@ export interface Cluster {
   readonly lab: Lab;
   /** The node that runs the services. */
   readonly holder: string;
-  /** When the cluster manager of the other node said that the holder is fenced, not before `since`; ms since 1970. */
+  /** When the survivor reported the holder as fenced, at or after `since`, in ms since 1970. */
   confirmed(since: number): Promise<number>;
-  /** When it called the holder dead, and how long the calls of the fence agent took; absent where it does not tell. */
+  /** When it declared the holder dead, and the fence agent's run time. Absent if the manager does not report them. */
   verdict?(since: number): Promise<{ readonly at: number; readonly agentMs: number }>;
 }
 
@@ -35,25 +35,25 @@ export interface Takeover {
   readonly fencedToAllStarted: number;
   /** Unlike kill to start, it does not depend on where between two heartbeats the node died. */
   readonly verdictToStart: number;
-  /** The same, less the time of the fence agent. */
+  /** The same, minus the fence agent's run time. */
   readonly overhead: number;
 }
 
-/** Pause before each kill, in which what the last one has caused comes to its end. */
+/** The pause before each kill, which lets the previous takeover finish. */
 const CALM_MS = 400;
-/** Spread of that pause, as a node may die at any moment between two heartbeats. */
+/** Random jitter for that pause, because a node can die at any point between two heartbeats. */
 const PHASE_MS = 200;
-/** Pause between two looks at the stamps, which hold the times: looking more often only takes the processors. */
-const LOOK_MS = 100;
-/** Time from the last boot to the first kill: a cluster that has just come up still checks its devices. */
+/** The polling interval. The timestamp file holds the exact times, so faster polling would only waste CPU. */
+const POLL_MS = 100;
+/** The wait between the last boot and the first kill, because a new cluster is still checking its devices. */
 const SETTLE_MS = 1_500;
 
 class UnsafeStart extends Error {}
 
 /**
- * One takeover for each contender and round, by the contender's name. A round that fails is told and left out, and the
- * contender begins the next one with a new cluster. `own` boot one after the other, at first alone: Picket takes the wait of
- * a race from how fast its devices have been, which a crowd of boots would distort.
+ * Measures one takeover per contender and round, keyed by the contender's name. A failed round is reported and skipped,
+ * and the contender starts the next round with a new cluster. The `own` contenders boot sequentially, and in the first
+ * round alone, because concurrent boots would distort the device timings from which Picket derives its fence delay.
  */
 export async function measure(
   own: readonly Contender[],
@@ -84,7 +84,7 @@ export async function measure(
         await attempt(one, async () => {
           const times = await takeover(one.name, cluster, services);
           results.get(one.name)?.push(times);
-          progress(`round ${round}, ${one.name}: ${inWords(times)}`);
+          progress(`round ${round}, ${one.name}: ${formatTimes(times)}`);
         });
       }
     }
@@ -99,12 +99,12 @@ async function attempt(contender: Contender, work: () => Promise<void>): Promise
     await work();
   } catch (error) {
     if (error instanceof UnsafeStart) throw error;
-    progress(`${contender.name}: this round is left out: ${String(error)}`);
+    progress(`${contender.name}: skipping this round: ${String(error)}`);
     await contender.end();
   }
 }
 
-function inWords(times: Takeover): string {
+function formatTimes(times: Takeover): string {
   return Object.entries(times)
     .filter(([, ms]) => !Number.isNaN(ms))
     .map(([name, ms]) => `${name} ${Math.round(ms)}`)
@@ -126,7 +126,7 @@ async function takeover(name: string, cluster: Cluster, services: number): Promi
     },
     20_000 + 300 * services,
     () => lastOutput(lab, 2_000),
-    LOOK_MS,
+    POLL_MS,
   );
   const first = Math.min(...times);
   const off = (await lab.powerLog(holder)).find(({ at, what }) => at >= killed && what === 'off');

@@ -48,7 +48,7 @@ export interface Agent {
   /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
   readonly unitOf?: (resource: Operation['resource']) => string | undefined;
   /** Prerequisites that must be maintained on every node that may run the resource. */
-  readonly groundwork?: Groundwork;
+  readonly groundwork?: Prerequisites;
   /** Timing from the installed agent (OCF metadata). Falls back to `timing`. */
   timingOf?(operation: Operation): Promise<AgentTiming>;
 }
@@ -58,7 +58,7 @@ export type UnitAccess = 'none' | 'owner' | 'operator';
 export type ManagedUnits = ReadonlyMap<string, UnitAccess>;
 
 /** Maintains the prerequisites of a start, such as a connected replica, even where the resource is stopped. */
-export interface Groundwork {
+export interface Prerequisites {
   /** Restores the prerequisites without starting the resource. Called at daemon startup and after a suspected fault. */
   restore(operation: Operation): Promise<OperationResult>;
   /** Checks the prerequisites without changing them. Must be cheap, because it is called every few seconds. */
@@ -198,7 +198,7 @@ export interface Operation {
   readonly nodeName: string;
   readonly clusterName: string;
   /** Directory for files that must not survive a reboot (PID files, agent state), such as /run/picket. */
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
   readonly log: Log;
   /** Deadline of the whole operation from now. */

@@ -1,5 +1,5 @@
 /** Support for resources that use the kernel's lock manager (DLM), which either picketd or dlm_controld controls. */
-import { LED_BY_OTHERS, type Millis, pause } from '#src/host/ports.ts';
+import { MANAGED_BY_CONTROLD, type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
 
@@ -12,15 +12,15 @@ const UNDETERMINED =
   'cannot determine whether dlm_controld is in use: pgrep or systemctl did not finish. Check that systemd responds on this node';
 
 /** Whether dlm_controld controls DLM on this host instead of Picket; undefined if the check failed. */
-export async function isLedByOthers(operation: Operation): Promise<boolean | undefined> {
-  const outcome = await runProgram(operation, 'sh', ['-c', LED_BY_OTHERS]);
+export async function isDlmControldInUse(operation: Operation): Promise<boolean | undefined> {
+  const outcome = await runProgram(operation, 'sh', ['-c', MANAGED_BY_CONTROLD]);
   return outcome.kind === 'exited' ? outcome.code === 0 : undefined;
 }
 
 /** Uses `led` if Picket controls DLM, and `plain` otherwise. The kernel refuses a start until DLM has an address. */
-export function underLocks(plain: Agent, led: Agent): Agent {
+export function withLockManager(plain: Agent, led: Agent): Agent {
   const isPlain = async (operation: Operation): Promise<boolean | undefined> =>
-    plain.hasLockspace?.(operation.resource.attributes) !== true || (await isLedByOthers(operation));
+    plain.hasLockspace?.(operation.resource.attributes) !== true || (await isDlmControldInUse(operation));
   return {
     ...plain,
     async start(operation) {

@@ -146,8 +146,8 @@ async function callAgent(
   const located = locate(root, operation);
   if (typeof located === 'string') return { agent: 'ocf', outcome: { kind: 'not-started', reason: located } };
   const { commands, files } = operation.ports;
-  const scratch = `${operation.runFolder}/ocf`;
-  await files.makeFolder(scratch, 0o755).catch((error: unknown) => {
+  const scratch = `${operation.runDirectory}/ocf`;
+  await files.makeDirectory(scratch, 0o755).catch((error: unknown) => {
     // Many agents do not need the directory, and the rest report the error themselves.
     operation.log.warn({ reason: String(error) }, 'cannot create the state directory for OCF agents');
   });

@@ -38,7 +38,7 @@ export function resultOf(outcome: CommandOutcome, why: () => string): OperationR
 }
 
 /** Converts a HostError, such as an unreadable file, into a failed result. */
-export async function failedByHost(work: () => Promise<OperationResult>): Promise<OperationResult> {
+export async function catchHostError(work: () => Promise<OperationResult>): Promise<OperationResult> {
   try {
     return await work();
   } catch (error) {
@@ -55,6 +55,6 @@ export function failed(reason: string): OperationResult {
   return { ok: false, reason, timedOut: false };
 }
 
-export function outOfTime(reason: string): OperationResult {
+export function timedOutResult(reason: string): OperationResult {
   return { ok: false, reason, timedOut: true };
 }

@@ -3,7 +3,7 @@ import { type Cancel, type Host, HostError, type Millis } from '#src/host/ports.
 import type { Operation } from './agent.ts';
 import { lastLine } from './attributes.ts';
 import { instanceName } from './instance.ts';
-import { processFolder } from './process-record.ts';
+import { processDirectory } from './process-record.ts';
 
 /**
  * Size at which a default log (not one set with `log`) is rotated to NAME.log.1. These logs are in /run, and a node
@@ -24,7 +24,7 @@ export interface ProcessLog {
 }
 
 export function logPath(operation: Operation): string {
-  const ours = `${processFolder(operation)}/${instanceName(operation.service, operation.resource.name)}.log`;
+  const ours = `${processDirectory(operation)}/${instanceName(operation.service, operation.resource.name)}.log`;
   return operation.resource.attributes['log'] ?? ours;
 }
 
@@ -34,9 +34,9 @@ export function logPath(operation: Operation): string {
  */
 export function keepLogsSmall(
   { clock, files, log }: Pick<Host, 'clock' | 'files' | 'log'>,
-  runFolder: string,
+  runDirectory: string,
 ): Cancel {
-  const directory = `${runFolder}/process`;
+  const directory = `${runDirectory}/process`;
   let over = false;
   let cancel: Cancel = () => {};
 

@@ -16,12 +16,12 @@ const WRITE_RECORD_THEN_RUN = `
   unset PICKET_OPERATION
   exec /bin/sh -c "$2"`;
 
-export function processFolder(operation: Operation): string {
-  return `${operation.runFolder}/process`;
+export function processDirectory(operation: Operation): string {
+  return `${operation.runDirectory}/process`;
 }
 
 export function recordPath(operation: Operation): string {
-  return `${processFolder(operation)}/${instanceName(operation.service, operation.resource.name)}.stat`;
+  return `${processDirectory(operation)}/${instanceName(operation.service, operation.resource.name)}.stat`;
 }
 
 /** Program and arguments for {@link Commands.launch}: records itself, then becomes `sh -c command`. */

@@ -13,10 +13,10 @@ import type {
   OperationResult,
 } from './agent.ts';
 import { durationOf, durationText } from './attributes.ts';
-import { failed, failedByHost } from './outcome-messages.ts';
+import { catchHostError, failed } from './outcome-messages.ts';
 import { CHECK_TIMEOUT_MS, processEnvironment, runCheck, untilHealthy } from './process-check.ts';
 import { lastOutput, logPath, type ProcessLog, prepareLog } from './process-log.ts';
-import { processFolder, readRecord, recordedCommand, recordPath } from './process-record.ts';
+import { processDirectory, readRecord, recordedCommand, recordPath } from './process-record.ts';
 
 /** The start fails if the program exits within this time. */
 const SETTLE_MS = 20;
@@ -50,8 +50,8 @@ export function createProcessAgent(): Agent {
     attributes: PROCESS_ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
-    start: (operation) => failedByHost(() => start(operation, children)),
-    stop: (operation) => failedByHost(() => stop(operation, children)),
+    start: (operation) => catchHostError(() => start(operation, children)),
+    stop: (operation) => catchHostError(() => stop(operation, children)),
     monitor: (operation) => monitor(operation, children),
     watch: (operation, changed) => watch(children.get(recordPath(operation)), changed),
     timingOf: async (operation) => timingOf(operation),
@@ -70,7 +70,7 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
     return failed(`cannot kill the processes from the previous run (group ${old.pid})`);
   }
   if (operation.cancel.aborted) return failed('canceled');
-  await files.makeFolder(processFolder(operation), 0o755);
+  await files.makeDirectory(processDirectory(operation), 0o755);
   const log = await prepareLog(operation);
   const child: Child = { ended: undefined, log, listeners: new Set() };
   const { cwd } = operation.resource.attributes;

@@ -1,9 +1,9 @@
 /** The resource types that this release supports. */
 import type { Agent, AgentRegistry } from './agent.ts';
 import { createDrbdAgent } from './drbd/drbd.ts';
-import { createExistingTypes } from './existing-types.ts';
 import { createOcfAgent } from './ocf.ts';
 import { createProcessAgent } from './process.ts';
+import { createExistingTypes } from './rgmanager-types.ts';
 import { provingAddresses } from './served-address.ts';
 import { createSystemdAgent } from './systemd.ts';
 import { createVmAgent } from './vm/vm.ts';

@@ -11,8 +11,8 @@ import type {
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
 import { attribute, needless } from './mapped/attribute-kinds.ts';
-import { explainOutcome, failed, failedByHost, resultOf } from './outcome-messages.ts';
-import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
+import { catchHostError, explainOutcome, failed, resultOf } from './outcome-messages.ts';
+import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl } from './systemctl.ts';
 import { permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
@@ -43,8 +43,8 @@ export function createScriptAgent(): Agent {
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
-    start: (operation) => failedByHost(() => start(operation)),
-    stop: (operation) => failedByHost(() => stop(operation)),
+    start: (operation) => catchHostError(() => start(operation)),
+    stop: (operation) => catchHostError(() => stop(operation)),
     unitOf,
     async monitor(operation) {
       const result = await monitor(operation);
@@ -58,7 +58,7 @@ export function createScriptAgent(): Agent {
 async function start(operation: Operation): Promise<OperationResult> {
   const { files } = operation.ports;
   const begun = (await files.stat(markOf(operation))) !== undefined;
-  await files.makeFolder(`${operation.runFolder}/script`, 0o755);
+  await files.makeDirectory(`${operation.runDirectory}/script`, 0o755);
   // The marker shows a later stop that something may be running, even if the script has been deleted.
   await files.writeDurably(markOf(operation), new TextEncoder().encode(`${fileOf(operation)}\n`));
   const unit = unitOf(operation.resource);
@@ -85,7 +85,7 @@ async function stop(operation: Operation): Promise<OperationResult> {
     if (!begun) return { ok: true };
     return failed(`cannot stop the resource because ${fileOf(operation)} no longer exists`);
   }
-  if (unit !== undefined) await stopAtOnce(operation, unit);
+  if (unit !== undefined) await removeShutdownOrdering(operation, unit);
   const outcome = await call(operation, 'stop');
   const result = resultOf(outcome, () => reasonOf(operation, 'stop', outcome));
   if (result.ok) await files.remove(markOf(operation));
@@ -162,6 +162,6 @@ function unitOf(resource: Operation['resource']): string | undefined {
   return name && `${name.replace(/\.sh$/, '')}.service`;
 }
 
-function markOf({ runFolder, service, resource }: Operation): string {
-  return `${runFolder}/script/${instanceName(service, resource.name)}`;
+function markOf({ runDirectory, service, resource }: Operation): string {
+  return `${runDirectory}/script/${instanceName(service, resource.name)}`;
 }

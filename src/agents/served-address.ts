@@ -8,7 +8,7 @@ import { ADDRESS_AGENTS, canonicalIp } from '#src/config/address.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from './agent.ts';
 import { type Interface, type InterfaceAddress, readInterfaces, runIp } from './interfaces.ts';
-import { explainOutcome, failed, failedByHost } from './outcome-messages.ts';
+import { catchHostError, explainOutcome, failed } from './outcome-messages.ts';
 
 interface Served {
   readonly ip: string;
@@ -29,7 +29,7 @@ export function provingAddresses(ocf: Agent): Agent {
     start: async (operation) => {
       const served = servedBy(operation);
       if (served === undefined) return ocf.start(operation);
-      return failedByHost(async () => {
+      return catchHostError(async () => {
         const places = await placesOf(operation, served);
         const [there] = places ?? [];
         const isOurs = (await notedOwner(operation, served.ip)) === 'service';
@@ -181,7 +181,7 @@ async function spareOthers(operation: Operation, served: Served, places: readonl
 }
 
 function pathOf(operation: Operation, ip: string): string {
-  return `${operation.runFolder}/addresses/${ip}`;
+  return `${operation.runDirectory}/addresses/${ip}`;
 }
 
 // The functions below decide whether an address belongs to a service or to the host, which would lose connectivity
@@ -190,7 +190,7 @@ function pathOf(operation: Operation, ip: string): string {
 /** Rejects with HostError. */
 async function noteOwner(operation: Operation, ip: string, owner: Owner): Promise<void> {
   const { files } = operation.ports;
-  await files.makeFolder(`${operation.runFolder}/addresses`, 0o755);
+  await files.makeDirectory(`${operation.runDirectory}/addresses`, 0o755);
   await files.writeDurably(pathOf(operation, ip), new TextEncoder().encode(`${owner}\n`), 0o644);
 }
 

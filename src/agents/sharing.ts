@@ -6,7 +6,7 @@ import { HostError } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from './agent.ts';
 import type { Attributes } from './attributes.ts';
 import { instanceName } from './instance.ts';
-import { failedByHost } from './outcome-messages.ts';
+import { catchHostError } from './outcome-messages.ts';
 
 export interface SharingRules {
   /** Resources with the same key are the same object on a node. */
@@ -38,7 +38,7 @@ export function createSharing(agent: Agent, rules: SharingRules): Agent {
   async function start(operation: Operation): Promise<OperationResult> {
     if (operation.cancel.aborted) return { ok: false, reason: 'canceled', timedOut: false };
     const directory = directoryOf(agent, rules, operation);
-    await operation.ports.files.makeFolder(directory, 0o755);
+    await operation.ports.files.makeDirectory(directory, 0o755);
     const known = (await usersIn(operation, directory)).includes(userOf(operation));
     // The user is recorded before the start and kept after a failure, because the following stop needs it.
     const user = new TextEncoder().encode(`${operation.service}\n`);
@@ -61,8 +61,8 @@ export function createSharing(agent: Agent, rules: SharingRules): Agent {
 
   return {
     ...agent,
-    start: (operation) => failedByHost(() => serialized(operation, () => start(operation))),
-    stop: (operation) => failedByHost(() => serialized(operation, () => stop(operation))),
+    start: (operation) => catchHostError(() => serialized(operation, () => start(operation))),
+    stop: (operation) => catchHostError(() => serialized(operation, () => stop(operation))),
     monitor: async (operation, depth) => {
       try {
         const users = await usersIn(operation, directoryOf(agent, rules, operation));
@@ -77,9 +77,9 @@ export function createSharing(agent: Agent, rules: SharingRules): Agent {
   };
 }
 
-function directoryOf(agent: Agent, rules: SharingRules, { resource, runFolder }: Operation): string {
+function directoryOf(agent: Agent, rules: SharingRules, { resource, runDirectory }: Operation): string {
   const key = rules.key(resource.attributes, resource.name);
-  return `${runFolder}/users/${instanceName(`${agent.type}:`, key)}`;
+  return `${runDirectory}/users/${instanceName(`${agent.type}:`, key)}`;
 }
 
 function userOf({ service, resource }: Operation): string {

@@ -21,14 +21,14 @@ export function stopAfterPicket(operation: Operation, unit: string): Promise<voi
   return change(operation, unit, async ({ files }) => {
     if ((await files.stat(UNITS)) === undefined || (await files.stat(orderOf(unit))) !== undefined)
       return false;
-    await files.makeFolder(`${UNITS}/${unit}.d`, 0o755);
+    await files.makeDirectory(`${UNITS}/${unit}.d`, 0o755);
     await files.writeDurably(orderOf(unit), new TextEncoder().encode(ORDER), 0o644);
     return true;
   });
 }
 
 /** Removes the drop-in before Picket stops the unit. This also unblocks a stop job that is waiting for Picket. */
-export function stopAtOnce(operation: Operation, unit: string): Promise<void> {
+export function removeShutdownOrdering(operation: Operation, unit: string): Promise<void> {
   return change(operation, unit, async ({ files }) => {
     if ((await files.stat(orderOf(unit))) === undefined) return false;
     await files.remove(orderOf(unit));

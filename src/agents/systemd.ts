@@ -9,8 +9,8 @@ import type {
   OperationResult,
 } from './agent.ts';
 import { attribute } from './mapped/attribute-kinds.ts';
-import { failed, failedByHost } from './outcome-messages.ts';
-import { stopAfterPicket, stopAtOnce } from './shutdown-order.ts';
+import { catchHostError, failed } from './outcome-messages.ts';
+import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 import { judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
 import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
@@ -41,8 +41,8 @@ export function createSystemdAgent(unitOf: (resource: Operation['resource']) => 
     openAttributes: false,
     timing: TIMING,
     unitOf,
-    start: (operation) => failedByHost(() => start(operation, unitOf(operation.resource))),
-    stop: (operation) => failedByHost(() => stop(operation, unitOf(operation.resource))),
+    start: (operation) => catchHostError(() => start(operation, unitOf(operation.resource))),
+    stop: (operation) => catchHostError(() => stop(operation, unitOf(operation.resource))),
     monitor: (operation) => monitor(operation, unitOf(operation.resource)),
     timingOf: async (operation) => timingOf(await show(operation, unitOf(operation.resource))),
   };
@@ -107,7 +107,7 @@ async function triggeredBy(operation: Operation, unit: string): Promise<readonly
 async function stopUnit(operation: Operation, unit: string): Promise<OperationResult> {
   // The permit is revoked first, so that no queued job, socket, timer or path unit can restart the unit.
   await revokePermit(operation, unit);
-  await stopAtOnce(operation, unit);
+  await removeShutdownOrdering(operation, unit);
   const outcome = await callSystemctl(operation, ['stop', '--', unit]);
   const after = await judge(operation, unit);
   // This applies even if the call failed, because a unit that does not exist is not running.

@@ -8,7 +8,7 @@ import { systemctlReason } from './systemctl.ts';
 import { grantPermit, isUnitName, permitPath, revokePermit } from './unit-permit.ts';
 
 export interface UnitGuardDeps {
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly ports: { readonly files: Files; readonly commands: Commands };
   readonly log: Log;
 }
@@ -26,7 +26,7 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
  */
 export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => void {
   const { files, commands } = deps.ports;
-  const marker = `${deps.runFolder}/${REMOVED_MARKER}`;
+  const marker = `${deps.runDirectory}/${REMOVED_MARKER}`;
   /** Units that have a permit only because an operator has taken over their service. */
   const released = new Set<string>();
   let wanted: ManagedUnits = new Map();
@@ -52,11 +52,11 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
   async function updateDropIn(unit: string, isManaged: boolean): Promise<boolean> {
     const path = `${UNITS}/${unit}.d/${DROP_IN}`;
     const bytes = await files.read(path);
-    const text = isManaged ? dropIn(permitPath(deps.runFolder, unit)) : undefined;
+    const text = isManaged ? dropIn(permitPath(deps.runDirectory, unit)) : undefined;
     if ((bytes && new TextDecoder().decode(bytes)) === text) return false;
     if (text === undefined) await files.remove(path);
     else {
-      await files.makeFolder(`${UNITS}/${unit}.d`, 0o755);
+      await files.makeDirectory(`${UNITS}/${unit}.d`, 0o755);
       await files.writeDurably(path, new TextEncoder().encode(text), 0o644);
     }
     return true;

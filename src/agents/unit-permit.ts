@@ -6,7 +6,7 @@ import { HostError } from '#src/host/ports.ts';
 import type { MonitorResult, Operation } from './agent.ts';
 
 export interface PermitStore {
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly ports: Pick<Operation['ports'], 'files'>;
 }
 
@@ -15,25 +15,28 @@ export function isUnitName(unit: string): boolean {
 }
 
 /** systemd shows this path as the failed assertion, so the name has to explain the refusal. */
-function permitDirectory(runFolder: string): string {
-  return `${runFolder}/start-allowed-here`;
+function permitDirectory(runDirectory: string): string {
+  return `${runDirectory}/start-allowed-here`;
 }
 
-export function permitPath(runFolder: string, unit: string): string {
-  return `${permitDirectory(runFolder)}/${unit}`;
+export function permitPath(runDirectory: string, unit: string): string {
+  return `${permitDirectory(runDirectory)}/${unit}`;
 }
 
-export async function grantPermit({ runFolder, ports: { files } }: PermitStore, unit: string): Promise<void> {
-  if (!isUnitName(unit) || (await files.stat(permitPath(runFolder, unit))) !== undefined) return;
-  await files.makeFolder(permitDirectory(runFolder), 0o755);
-  await files.writeDurably(permitPath(runFolder, unit), new Uint8Array(), 0o644);
+export async function grantPermit(
+  { runDirectory, ports: { files } }: PermitStore,
+  unit: string,
+): Promise<void> {
+  if (!isUnitName(unit) || (await files.stat(permitPath(runDirectory, unit))) !== undefined) return;
+  await files.makeDirectory(permitDirectory(runDirectory), 0o755);
+  await files.writeDurably(permitPath(runDirectory, unit), new Uint8Array(), 0o644);
 }
 
 export async function revokePermit(
-  { runFolder, ports: { files } }: PermitStore,
+  { runDirectory, ports: { files } }: PermitStore,
   unit: string,
 ): Promise<void> {
-  if (isUnitName(unit)) await files.remove(permitPath(runFolder, unit));
+  if (isUnitName(unit)) await files.remove(permitPath(runDirectory, unit));
 }
 
 /** Permits the unit and the units that start together with it, because it may pull them in as dependencies. */

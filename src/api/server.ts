@@ -7,12 +7,12 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Duplex } from 'node:stream';
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
 import openApi from '../../docs/openapi.json' with { type: 'json' };
+import { limitClients } from './client-limit.ts';
 import { streamEvents } from './event-stream.ts';
 import { METRICS_TYPE } from './metrics/exposition.ts';
 import { renderMetrics } from './metrics/metrics.ts';
 import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
-import { limitClients } from './places.ts';
 import { type Problem, ProblemError, problem, refuse } from './problem.ts';
 import { match, parseRequest, readBody } from './request.ts';
 

@@ -5,7 +5,7 @@
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isAwaitingTimeout, isBeingFenced } from '#src/cluster/fencing/being-fenced.ts';
-import { countsAsOff, isFencedByTimeout } from '#src/cluster/fencing/false-fence.ts';
+import { isConfirmedOff, isFencedByTimeout } from '#src/cluster/fencing/false-fence.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
@@ -27,7 +27,7 @@ export function whyBarred(
   if (offFor !== undefined && (membership.peer(peer.id)?.silentFor ?? Infinity) >= offFor)
     return 'no heartbeat has been received from it since it was powered off';
   const { ledger, activeView, isCoordinator } = membership.agreement;
-  if (countsAsOff(ledger, peer)) return 'this incarnation is recorded as off';
+  if (isConfirmedOff(ledger, peer)) return 'this incarnation is recorded as off';
   const loop = loops.bars(peer.id);
   if (loop !== undefined) return loop;
   if (activeView === undefined) return undefined;

@@ -38,9 +38,9 @@ export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'
   /** Handles a member's migration progress report, in the format of running-migrations.ts. */
   readonly progressed?: (key: string, text: string) => void;
   /** Handles a member's report that it has stored a guest definition. Coordinator only. */
-  readonly guestTold?: (key: string, text: string) => void;
+  readonly onGuestReport?: (key: string, text: string) => void;
   /** Handles a member's report that a lockspace is being joined or left there. Coordinator only. */
-  readonly lockspacesTold?: () => void;
+  readonly onLockspacesReport?: () => void;
   readonly deadtime: () => Millis;
 }
 
@@ -59,11 +59,11 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       return refuse('not the coordinator of that view');
     }
     if (isGuestKey(service)) {
-      deps.guestTold?.(service, reason);
+      deps.onGuestReport?.(service, reason);
       return { type: 'done' };
     }
     if (service === LOCKSPACES_KEY) {
-      deps.lockspacesTold?.();
+      deps.onLockspacesReport?.();
       return { type: 'done' };
     }
     if (coordinator.published(from.id, service, reason)) return { type: 'done' };

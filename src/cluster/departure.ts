@@ -8,7 +8,7 @@ import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
@@ -31,7 +31,7 @@ export interface Departure {
   /** Leaves the cluster. If something cannot be stopped, the node stays and this resolves with the reason (S7). */
   leave(): Promise<string | undefined>;
   /** Retries until the node can leave, because systemd asks only once. `stays` receives the reason for each failure. */
-  leaveAtLast(stays: (why: string) => void): Promise<void>;
+  leaveWhenPossible(stays: (why: string) => void): Promise<void>;
   /** Whether this node's departure is postponed until it becomes possible. */
   readonly postponed: boolean;
   waits(): readonly Condition[];
@@ -76,7 +76,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
 
   /** Whether this node is recorded as left; on the coordinator, only when all members have stored that. */
   function hasLeft(): boolean {
-    return nodeRecord(ledgerInForce(deps.membership().agreement), deps.self).standing === 'left';
+    return nodeRecord(committedLedger(deps.membership().agreement), deps.self).standing === 'left';
   }
 
   async function leaveView(): Promise<string | undefined> {
@@ -213,7 +213,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     get postponed() {
       return isPostponed();
     },
-    async leaveAtLast(stays) {
+    async leaveWhenPossible(stays) {
       keepsRetrying = true;
       for (;;) {
         const why = await leave();

@@ -10,7 +10,7 @@ import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 
 export function runForwarded(
   control: ClusterControl & { readonly drbd: Pick<DrbdController, 'claimed'> },
-  restrict: Pick<DirectiveCommands, 'sayHere' | 'reboots'>,
+  restrict: Pick<DirectiveCommands, 'handleAsCoordinator' | 'reboots'>,
   name: string,
   argument: unknown,
 ): Promise<CommandResult> {
@@ -19,10 +19,12 @@ export function runForwarded(
     case 'drbd-claim':
       return Promise.resolve(control.drbd.claimed(argument as DrbdClaim));
     case 'restrict':
-      return restrict.sayHere(argument as Parameters<DirectiveCommands['sayHere']>[0]);
+      return restrict.handleAsCoordinator(
+        argument as Parameters<DirectiveCommands['handleAsCoordinator']>[0],
+      );
     case 'reboot':
     case 'reset':
-      return restrict.reboots.sayHere(argument as RebootStep);
+      return restrict.reboots.handleAsCoordinator(argument as RebootStep);
   }
   const operation = OPERATIONS.find(({ forward }) => forward === name);
   if (operation === undefined)

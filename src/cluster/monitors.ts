@@ -25,23 +25,23 @@ import { createLivenessChecks, type LivenessChecks } from '#src/cluster/fencing/
 import { createLoopGuard, type LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
-import type { Sight } from '#src/cluster/fencing/signs-of-life.ts';
+import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import { createClockWatch } from '#src/cluster/health/clock-watch.ts';
 import { createLinkWatch } from '#src/cluster/health/link-watch.ts';
 import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-warnings.ts';
+import { stallWarnings } from '#src/cluster/health/peer-warnings.ts';
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
-import { standstills } from '#src/cluster/health/standing.ts';
 import { createHealthWatch, type HealthWatchDeps } from '#src/cluster/health/watch.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
-import { isToldNow, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
+import { isReadinessStored, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
-import { toldByOthers, untold } from '#src/cluster/status/warnings.ts';
+import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
-import { readPower } from '#src/fencing/power-look.ts';
+import { readPower } from '#src/fencing/power-state.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Files, Kernel } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
@@ -55,14 +55,14 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly catalog: AgentCatalog;
   readonly boot: string;
   readonly quorate: () => boolean;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly ports: {
     readonly files: Files;
     readonly kernel?: Pick<Kernel, 'carrier'>;
   } & HealthWatchDeps['ports'] &
     FenceTestsDeps['ports'] &
     NotifierDeps['ports'];
-  readonly dmiFolder: string | undefined;
+  readonly dmiDirectory: string | undefined;
   readonly conditions: NotifierDeps['conditions'];
   readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
@@ -91,7 +91,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly hosts: Pick<HostWatch, 'ask' | 'answering' | 'silent'>;
   readonly liveness: LivenessChecks['of'];
   /** The known power state of nodes that send no heartbeats. */
-  readonly sight: () => Pick<Sight, 'booting' | 'powered' | 'silent' | 'deaf'>;
+  readonly sight: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'>;
   readonly lifeSign: Pick<LifeSign, 'since'>;
   /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
@@ -144,7 +144,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       const found = deps.copies.unready();
       return found.size === 0 ? undefined : readinessRecord(deps.boot, found);
     },
-    isStored: (mine) => isToldNow(ledger(), self, mine),
+    isStored: (mine) => isReadinessStored(ledger(), self, mine),
   });
   const notifier = createNotifier({
     config,
@@ -223,7 +223,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       confirmed,
       catalog: deps.catalog,
     },
-    notes: createUnfenceNotes(ports.files, `${deps.runFolder}/unfence.json`, ports.log),
+    notes: createUnfenceNotes(ports.files, `${deps.runDirectory}/unfence.json`, ports.log),
     changed: () => health.follow(),
   });
   const loops = createLoopGuard({ ...deps, emit, clock });
@@ -275,7 +275,7 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   const lifeSign = createLifeSign({
     files: ports.files,
-    path: `${deps.runFolder}/alive`,
+    path: `${deps.runDirectory}/alive`,
     boot: deps.boot,
     clock,
     mayAct() {
@@ -290,7 +290,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   /** The other members' warnings about themselves. */
   function peerWarnings(): readonly Condition[] {
     const view = membership().agreement.activeView;
-    return toldByOthers({ config: config(), self, view, ledger: ledger() });
+    return publishedByPeers({ config: config(), self, view, ledger: ledger() });
   }
 
   /** Links on which this node cannot receive anything, with the reason. */
@@ -384,7 +384,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     warnings: () => [
       ...links.warnings(),
       ...clocks.warnings(),
-      ...standstills({
+      ...stallWarnings({
         self,
         own: membership().stoodStill,
         peers: membership().peers(),

@@ -21,7 +21,7 @@ import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
-  readonly node: Pick<NodeDeps, 'self' | 'checkHost' | 'drbd' | 'lookAtHost' | 'rereadKeys' | 'ports'>;
+  readonly node: Pick<NodeDeps, 'self' | 'checkHost' | 'drbd' | 'inspectHost' | 'rereadKeys' | 'ports'>;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact'>;
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
@@ -50,7 +50,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
     const [host, key, drbd, problems, strays] = await Promise.all([
-      node.lookAtHost?.() ?? NO_FACTS,
+      node.inspectHost?.() ?? NO_FACTS,
       keyHere(),
       node.drbd?.look(),
       problemsHere(),

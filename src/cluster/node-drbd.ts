@@ -10,9 +10,9 @@ import {
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
-import { readPower, readsOn } from '#src/fencing/power-look.ts';
+import { readPower, readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Groundworks } from '#src/resources/node/local-types.ts';
+import type { ServicePrerequisites } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';
 
 /** Longest wait for a fence device that an operator's decision depends on. */
@@ -25,9 +25,9 @@ export interface NodeDrbdParts
   > {
   readonly node: Pick<
     NodeDeps,
-    'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runFolder' | 'inSyncPath'
+    'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runDirectory' | 'inSyncPath'
   >;
-  readonly groundwork: Pick<Groundworks, 'known' | 'unready'>;
+  readonly groundwork: Pick<ServicePrerequisites, 'known' | 'unready'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
   readonly quorum: () => QuorumController;
   readonly watches: () => Watches;
@@ -36,7 +36,7 @@ export interface NodeDrbdParts
 
 export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
   const { node, log } = parts;
-  const { ports, catalog, runFolder } = node;
+  const { ports, catalog, runDirectory } = node;
   return createDrbdController({
     ...parts,
     self: node.self,
@@ -65,6 +65,6 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     },
     nextChange: parts.changeWithin,
     files: ports.files,
-    runFolder,
+    runDirectory,
   });
 }

@@ -24,12 +24,12 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 
 export interface NodeLockspacesParts extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
-  readonly node: Pick<NodeDeps, 'self' | 'incarnation' | 'agents' | 'ports' | 'runFolder' | 'log'>;
+  readonly node: Pick<NodeDeps, 'self' | 'incarnation' | 'agents' | 'ports' | 'runDirectory' | 'log'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
   readonly changed: () => void;
   /** A node that is leaving may have unmounted its last file system. */
@@ -80,7 +80,7 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
       lockManager,
       files,
       clock,
-      runFolder: node.runFolder,
+      runDirectory: node.runDirectory,
       log: node.log,
       isNeeded,
       epoch: () => agreement().activeView?.epoch,
@@ -125,14 +125,14 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
   }
 
   function standing(...wanted: readonly string[]): readonly NodeId[] {
-    const ledger = ledgerInForce(agreement());
+    const ledger = committedLedger(agreement());
     return config()
       .nodes.map(({ id }) => id)
       .filter((id) => wanted.includes(nodeRecord(ledger, id).standing));
   }
 
   function boots(nodes: readonly NodeId[]): LockspaceBoots {
-    const ledger = ledgerInForce(agreement());
+    const ledger = committedLedger(agreement());
     return nodes.flatMap((id) => {
       const boot = nodeRecord(ledger, id).incarnation?.boot;
       return boot === undefined ? [] : [[id, boot] as const];

@@ -5,7 +5,7 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -13,16 +13,19 @@ import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
 
 export function createNodeServices(
-  { self, incarnation, config, ports, log, agents, runFolder }: NodeDeps,
+  { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
   { membership, config: activeConfig }: NodeContext,
   hooks: Required<
-    Pick<LocalDeps, 'reported' | 'mayMend' | 'forbidsGroundwork' | 'groundworkChanged' | 'needsReset'>
+    Pick<
+      LocalDeps,
+      'reported' | 'mayRestartResources' | 'forbidsPrerequisites' | 'prerequisitesChanged' | 'needsReset'
+    >
   >,
 ): LocalServices {
   const ledger = (): Ledger => membership().agreement.ledger;
   const local = createLocalServices({
-    registry: discreetAgents(agents, configManager),
+    registry: redactingAgents(agents, configManager),
     ports,
     log,
     services: config.services,
@@ -30,8 +33,8 @@ export function createNodeServices(
     earlier: configManager.earlier,
     nodeName: self.name,
     clusterName: config.name,
-    runFolder,
-    journalFolder: runFolder,
+    runDirectory,
+    journalDirectory: runDirectory,
     bootId: incarnation.boot,
     maxParallel: () => configManager.localConfig.config.maxParallel,
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',

@@ -13,7 +13,7 @@ import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 import { createEventDiff, type EventDiff } from '#src/cluster/events/ledger-events.ts';
 import { viewEvent } from '#src/cluster/events/peer-events.ts';
 import type { GuestManager } from '#src/cluster/guests/manager.ts';
-import type { ReportDesk } from '#src/cluster/report/desk.ts';
+import type { ReportExchange } from '#src/cluster/report/exchange.ts';
 import { explainService } from '#src/cluster/status/explain.ts';
 import { answerWhy } from '#src/cluster/status/why.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -21,7 +21,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import type { Departure } from './departure.ts';
 import { runForwarded } from './forwarded.ts';
@@ -39,7 +39,7 @@ export class Node implements ClusterControl {
   readonly drbd: DrbdController;
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
-  readonly report: ReportDesk;
+  readonly report: ReportExchange;
   #coordinator: Coordinator | undefined;
   #serviceCommands: CommandDispatcher | undefined;
   #ledgerBeforeDoubt: Ledger | undefined;
@@ -57,7 +57,7 @@ export class Node implements ClusterControl {
         viewEnded: () => this.#viewEnded(),
         ledgerStored: () => this.#ledgerChanged(),
         peerChanged: (change) => this.#peerChanged(change),
-        peerSaysAgain: () => this.#leaversChanged(),
+        peerAnnouncementChanged: () => this.#leaversChanged(),
       },
       coordinator: () => this.#coordinator,
       configChanged: (...next) => this.#configChanged(...next),
@@ -95,7 +95,8 @@ export class Node implements ClusterControl {
 
   /** Moves the services away and records the departure, or resolves with the reason it cannot. See departure.ts. */
   readonly leave: Departure['leave'] = () => this.#parts.departure.leave();
-  readonly leaveAtLast: Departure['leaveAtLast'] = (stays) => this.#parts.departure.leaveAtLast(stays);
+  readonly leaveWhenPossible: Departure['leaveWhenPossible'] = (stays) =>
+    this.#parts.departure.leaveWhenPossible(stays);
 
   /**
    * `systemctl restart picket`: notifies the peers, which then wait for this node instead of fencing it. Resolves when
@@ -234,7 +235,7 @@ export class Node implements ClusterControl {
     const view = agreement.activeView?.epoch;
     // 1. Record when each fence was first seen, and log the change before anything reacts to it.
     parts.fenceTimes.follow();
-    if (view !== undefined) this.#eventDiff.tell(ledgerInForce(agreement), view);
+    if (view !== undefined) this.#eventDiff.tell(committedLedger(agreement), view);
     // 2. Apply a new configuration, which the remaining parts read.
     parts.configManager.follow();
     // 3. Update what runs on this host: guest definitions, monitoring and fence agents.

@@ -18,7 +18,7 @@ import type { NodeDoctor } from './node-doctor.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 import type { QuorumController } from './quorum/controller.ts';
 import type { Maintenance } from './reload.ts';
-import type { ReportDesk } from './report/desk.ts';
+import type { ReportExchange } from './report/exchange.ts';
 import type { OrderExecutor } from './services/order-executor.ts';
 import type { RunningMigrations } from './services/running-migrations.ts';
 
@@ -41,7 +41,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly lockspaces: NodeLockspaces;
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
-  readonly report: ReportDesk;
+  readonly report: ReportExchange;
   readonly departure: Departure;
   readonly watches: Watches;
 }

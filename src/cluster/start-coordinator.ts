@@ -87,7 +87,8 @@ export function coordinate(
       if (recovery !== undefined) await recovery;
       return rpc.order(view, node, service, operation, target);
     },
-    saidOnTheWay: (service, words) => parts.migrations.progress(service, { percent: undefined, words }),
+    reportMigrationProgress: (service, words) =>
+      parts.migrations.progress(service, { percent: undefined, words }),
     startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
     powerOn: (request, method) =>
       // A node that is recorded as fenced is powered on again even if the view ends.

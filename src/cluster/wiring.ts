@@ -24,13 +24,13 @@ import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
-import { createReportDesk } from '#src/cluster/report/desk.ts';
+import { createReportExchange } from '#src/cluster/report/exchange.ts';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
@@ -52,7 +52,7 @@ export interface NodeHooks {
   readonly membership: Required<
     Pick<
       MembershipDelegate,
-      'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerSaysAgain'
+      'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerAnnouncementChanged'
     >
   >;
   readonly coordinator: () => Coordinator | undefined;
@@ -64,7 +64,7 @@ export interface NodeHooks {
 }
 
 export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
-  const { incarnation, log, runFolder } = node;
+  const { incarnation, log, runDirectory } = node;
   const { id } = node.self;
   const self: Member = { id, incarnation };
   const ports = { ...node.ports, log };
@@ -99,9 +99,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   );
   const local = createNodeServices({ ...node, agents }, configManager, context, {
     reported,
-    mayMend: (service) => orderExecutor.mayMend(service),
-    forbidsGroundwork: () => quorum.forbidsGroundwork(),
-    groundworkChanged: () => watches.readinessChanged(),
+    mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
+    forbidsPrerequisites: () => quorum.forbidsPrerequisites(),
+    prerequisitesChanged: () => watches.readinessChanged(),
     needsReset: (why) => directives.reboots.needsReset(why),
   });
   const membership: Membership = new Membership({
@@ -136,15 +136,15 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configure: (from, request) => configManager.answer(from, request),
     fence: (from, order) => fences.answer(from, order),
     progressed: (key, text) => migrations.told(key, text),
-    guestTold: (key, text) => guests.told(key, text),
-    lockspacesTold: () => lockspaces.told(),
+    onGuestReport: (key, text) => guests.told(key, text),
+    onLockspacesReport: () => lockspaces.told(),
     deadtime: () => config().heartbeat.deadtime,
   });
   const { forward, spread, tell } = rpc;
   const migrations = createRunningMigrations({ spread, clock });
   const fenceTimes = createFenceTimes(
     () => config().nodes,
-    () => ledgerInForce(membership.agreement),
+    () => committedLedger(membership.agreement),
     () => membership.agreement,
     clock,
   );
@@ -164,7 +164,15 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       quorum.forbidsStart() ?? configManager.localConfig.behind() ?? watches.unfence.forbidsStart(),
     heldBack: (service) => configManager.heldBack(service),
   });
-  const quorum = createQuorumController({ ...shared, self, keys: node.keys, local, ports, runFolder, tell });
+  const quorum = createQuorumController({
+    ...shared,
+    self,
+    keys: node.keys,
+    local,
+    ports,
+    runDirectory,
+    tell,
+  });
   const maintenance = createMaintenance({
     ...shared,
     configManager,
@@ -208,7 +216,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager,
     findStrays: strays.scan,
   });
-  const report = createReportDesk(shared);
+  const report = createReportExchange(shared);
   const departure = createDeparture({
     ...shared,
     self: id,
@@ -222,9 +230,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     boot: incarnation.boot,
     copies: drbd.copies,
     catalog: node.catalog,
-    dmiFolder: node.dmiFolder,
+    dmiDirectory: node.dmiDirectory,
     events: node.events,
-    runFolder,
+    runDirectory,
     strays,
     ports,
     redact: configManager.redact,

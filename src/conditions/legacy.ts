@@ -244,7 +244,7 @@ export const legacy = {
       /(: stop all but one copy by hand, then disable and enable it|; clean up there by hand, then disable it, or fence \S+)$/,
       '',
     ),
-  whyAway(why: string, [step]: readonly Step[]): string {
+  offlineReason(why: string, [step]: readonly Step[]): string {
     const at = step === undefined ? -1 : why.indexOf(commandLine(step));
     return at < 0 ? why : why.slice(0, Math.max(0, why.lastIndexOf('; ', at)));
   },

@@ -6,7 +6,7 @@ import { run, type Step, whenRepaired } from './step.ts';
 import type { Ending } from './types.ts';
 
 /** How an offline node rejoins. `boots`: the node was fenced or is rebooting, so it should rejoin automatically. */
-export function wayBack(node: string, boots: boolean): Advice {
+export function rejoinAdvice(node: string, boots: boolean): Advice {
   const start = startDaemon(node);
   // A host without power, a failed picketd and a broken network cannot be distinguished from this node.
   const status = { ...picket('status'), on: node };
@@ -33,7 +33,7 @@ export function correctFile(
   };
 }
 
-export function makeRoom(node: string): Advice {
+export function freeSpaceAdvice(node: string): Advice {
   return advise`free up disk space on ${node} (large service logs are a common cause), and check with: ${run(node, 'df', '-h', '/var/lib/picket')}`;
 }
 

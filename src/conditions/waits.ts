@@ -1,7 +1,7 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
 import { picket } from './picket.ts';
-import { correctFile, makeRoom, toRun } from './remedies.ts';
+import { correctFile, freeSpaceAdvice, toRun } from './remedies.ts';
 import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 import { by, firstOf, times } from './words.ts';
@@ -245,7 +245,7 @@ export const WAITS = {
     meaning: 'No view can form because a node cannot write its ledger.',
     title: ({ node }) => `${node} cannot store the new view`,
     impact: ({ node }) => `no view can form, and ${node} is fenced if this persists`,
-    render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(makeRoom(node))] }),
+    render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(freeSpaceAdvice(node))] }),
   },
   'drbd.suspended': {
     area: 'storage',

@@ -1,9 +1,9 @@
 /** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
-import { took } from '#src/config/lengths-of-time.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { picket } from './picket.ts';
-import { correctFile, makeRoom } from './remedies.ts';
+import { correctFile, freeSpaceAdvice } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
 import { by } from './words.ts';
@@ -127,7 +127,7 @@ export const WARNINGS = {
     area: 'disk',
     meaning: 'A node cannot write its ledger.',
     title: ({ node }) => `${node} cannot write the cluster state to disk`,
-    render: ({ node }: Named<'node' | 'cause'>) => ({ remedies: [makeRoom(node)] }),
+    render: ({ node }: Named<'node' | 'cause'>) => ({ remedies: [freeSpaceAdvice(node)] }),
   },
   'journal.write-failed': {
     area: 'disk',

@@ -74,7 +74,7 @@ function readList(
 }
 
 /** Reports addresses listed for nodes that are not defined in the file. */
-export function reportStrangers(
+export function reportUnknownNodes(
   listed: readonly ListedAddress[],
   nodes: readonly string[],
   problems: Problems,

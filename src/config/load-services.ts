@@ -12,7 +12,7 @@ import { createProblems, sortProblems } from './problems.ts';
 import { readingOf } from './read-as.ts';
 import { readRm } from './rm.ts';
 import { unmask } from './secrets/masked.ts';
-import { discreetProblems } from './secrets/redactor.ts';
+import { redactProblems } from './secrets/redactor.ts';
 import { secretAttributes } from './secrets/secrets.ts';
 import { suggestion } from './suggest.ts';
 
@@ -53,7 +53,7 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
   const ofServices = hidden.filter(({ path }) => path.startsWith('/cluster/rm/'));
   const all = sortProblems([...broken, ...problems.list, ...ofServices]);
   const cluster = root.attributes.get('name')?.value ?? '';
-  return { cluster, nodes, services, problems: discreetProblems(all, text, agents), complete: true };
+  return { cluster, nodes, services, problems: redactProblems(all, text, agents), complete: true };
 }
 
 /** Returns undefined if the file defines no nodes, in which case any node name is accepted. */

@@ -2,8 +2,8 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
+import { checkAddresses } from './address-conflicts.ts';
 import { readAddressLists } from './address-lists.ts';
-import { checkAddresses } from './address-meanings.ts';
 import { readAttributes } from './attributes.ts';
 import { readChildren, single, together } from './children.ts';
 import { formatDuration } from './duration.ts';
@@ -23,7 +23,7 @@ import { createProblems, firstProblems, type Problems, sortProblems } from './pr
 import { readQuorum } from './quorum.ts';
 import { readingOf } from './read-as.ts';
 import { readRm } from './rm.ts';
-import { discreetProblems } from './secrets/redactor.ts';
+import { redactProblems } from './secrets/redactor.ts';
 import { checkSharedStorage } from './shared-storage.ts';
 import { suggestion } from './suggest.ts';
 import { readWitness } from './witness.ts';
@@ -54,7 +54,7 @@ export function loadConfig(text: string, file: string, agents: AgentRegistry, is
   const good = !all.some(({ severity }) => severity === 'error');
   return {
     config: good ? read?.config : undefined,
-    problems: discreetProblems(firstProblems(all), text, agents),
+    problems: redactProblems(firstProblems(all), text, agents),
     fencePlaces: read?.fencePlaces,
     root: xml.root,
   };

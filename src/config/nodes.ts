@@ -1,11 +1,11 @@
 /** `<clusternodes>`: the cluster's nodes, their addresses and their fence methods. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { type ListedAddress, reportStrangers } from './address-lists.ts';
+import { type ListedAddress, reportUnknownNodes } from './address-lists.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
 import { type FenceContext, readFence, readUnfence } from './fencing/fence-methods.ts';
-import { reportNotGivenBack } from './fencing/storage-agents.ts';
+import { reportMissingUnfence } from './fencing/storage-agents.ts';
 import { CLUSTERNODE, CLUSTERNODES } from './grammar/nodes.ts';
 import type { HeartbeatConfig, NodeConfig } from './model.ts';
 import { checkUniqueAddresses, type NodeDraft, readAddresses, resolveAddresses } from './node-addresses.ts';
@@ -50,7 +50,7 @@ export function readNodes(
     attributes.finish();
     const methods = readFence(child, draft.name, children.fence, fence);
     const unfence = readUnfence(draft.name, children.unfence, fence);
-    reportNotGivenBack(child, { fence: methods, unfence }, problems);
+    reportMissingUnfence(child, { fence: methods, unfence }, problems);
     // Keep a node that has errors, so that references to it cause no further errors.
     drafts.push({ ...draft, id: id ?? 0, votes, fence: methods, ...(unfence.length > 0 && { unfence }) });
   }
@@ -63,7 +63,7 @@ export function readNodes(
   }
   checkUnique(drafts, problems);
   const names = drafts.map(({ name }) => name);
-  reportStrangers(listed, names, problems);
+  reportUnknownNodes(listed, names, problems);
   const { links, addresses } = resolveAddresses(drafts, heartbeat, problems);
   checkUniqueAddresses(drafts, addresses, problems);
   const nodes = drafts.map(({ id, name, votes, fence: methods, unfence }, index) => {

@@ -1,6 +1,6 @@
 /** `<notify>`: programs and URLs that receive events. */
 
-import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
+import { EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { expectNoChildren } from './children.ts';

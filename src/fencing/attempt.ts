@@ -20,7 +20,7 @@ export interface AttemptFailure {
 }
 
 /** Every device of the method has accepted its command or reads off. Nothing is proven yet. */
-export interface Shots {
+export interface PowerOffResult {
   readonly kind: 'shot';
   readonly agentMs: Millis;
   readonly shotMs: Millis;
@@ -55,7 +55,7 @@ export async function shoot(
   ports: AttemptPorts,
   plan: MethodPlan,
   cancel: AbortSignal,
-): Promise<Shots | AttemptFailure> {
+): Promise<PowerOffResult | AttemptFailure> {
   let commandMs = 0;
   let readMs = 0;
   let readOff = false;

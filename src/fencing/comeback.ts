@@ -13,7 +13,7 @@ export interface ComebackWatch {
   /** Resolves when the target could rejoin. Never resolves without `comeback`. */
   returned(comeback: Comeback | undefined, cancel: AbortSignal): Promise<void>;
   /** Records when the agents of a power-off command have exited. */
-  noteShots<T>(commands: Promise<T>): Promise<T>;
+  trackPowerOff<T>(commands: Promise<T>): Promise<T>;
   /**
    * Waits until even a slow device has executed the last command, then reads the power. Returns a description of the
    * reading, or undefined if the target is off. An unreadable or untrusted device does not exclude a target that sends
@@ -40,7 +40,7 @@ export function createComebackWatch(
       if (comeback === undefined) return new Promise(() => {});
       while (!comeback.returned() && !cancel.aborted) await pause(clock, POLL_INTERVAL, cancel);
     },
-    async noteShots(commands) {
+    async trackPowerOff(commands) {
       try {
         return await commands;
       } finally {

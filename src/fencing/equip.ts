@@ -78,10 +78,10 @@ const machine = fenceMachine.provide({
       track(request.permit?.(cancel) ?? Promise.resolve(undefined)),
     ),
     announce: actorOf((_, request) => request.announce?.() ?? Promise.resolve(true)),
-    help: actorOf((job, context, cancel) => job.watching.noteShots(askForHelp(job, context, cancel))),
+    help: actorOf((job, context, cancel) => job.watching.trackPowerOff(askForHelp(job, context, cancel))),
     plan: actorOf(({ plan, track }, method) => track(plan(method))),
     shoot: actorOf(({ attempt, watching, track }, plan, cancel) =>
-      track(watching.noteShots(shoot(attempt, plan, cancel))),
+      track(watching.trackPowerOff(shoot(attempt, plan, cancel))),
     ),
     verify: actorOf(({ attempt, track }, context, cancel) =>
       track(verify(attempt, planned(context), context.shots?.readOff === true, cancel)),

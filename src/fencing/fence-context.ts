@@ -1,6 +1,6 @@
 /** The context of the fence machine, and the functions that interpret the results of its actors. */
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, Look, Proof, Shots } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -24,7 +24,7 @@ export interface FenceContext {
   readonly index: number;
   readonly attempts: number;
   readonly plan: MethodPlan | undefined;
-  readonly shots: Shots | undefined;
+  readonly shots: PowerOffResult | undefined;
   readonly proof: Proof | undefined;
   /** Another member that has confirmed the target off. */
   readonly helped: Helped | undefined;
@@ -36,7 +36,7 @@ export interface FenceContext {
 }
 
 /** Any result of the machine's actors. */
-type Answer = Look | MethodPlan | UnusableMethod | Shots | Proof | AttemptFailure | HelpAnswer;
+type Answer = Look | MethodPlan | UnusableMethod | PowerOffResult | Proof | AttemptFailure | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;

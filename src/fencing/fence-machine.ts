@@ -32,7 +32,7 @@
  */
 import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, Look, Proof, Shots } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import {
   backOff,
   confirmation,
@@ -86,7 +86,7 @@ export const fenceMachine = setup({
     letIn: fromPromise<void, FenceRequest>(notProvided),
     help: fromPromise<HelpAnswer, FenceContext>(notProvided),
     plan: fromPromise<MethodPlan | UnusableMethod, FenceMethod>(notProvided),
-    shoot: fromPromise<Shots | AttemptFailure, MethodPlan>(notProvided),
+    shoot: fromPromise<PowerOffResult | AttemptFailure, MethodPlan>(notProvided),
     verify: fromPromise<Proof | AttemptFailure, FenceContext>(notProvided),
     powerOn: fromPromise<boolean, FenceContext>(notProvided),
   },

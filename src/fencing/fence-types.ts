@@ -3,18 +3,18 @@ import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** `configured` uses the action of each device in cluster.xml. */
-export type FenceWish = 'configured' | 'off' | 'reboot';
+export type RequestedFenceAction = 'configured' | 'off' | 'reboot';
 
 export interface FenceRequest {
   readonly id: string;
   readonly target: { readonly id: number; readonly name: string };
   /** The methods, which every round tries in this order. */
   readonly methods: readonly FenceMethod[];
-  /** Whether a device has reported "off" while the target was alive. See PlannedShot. */
+  /** Whether a device has reported "off" while the target was alive. See PlannedPowerOff. */
   readonly doubted?: (device: FenceDevice) => boolean;
   /** Absent if only the devices can be observed. */
   readonly liveness?: Liveness;
-  readonly action: FenceWish;
+  readonly action: RequestedFenceAction;
   /** The delay before the first attempt, for example for the fence race or post_fail_delay. */
   readonly delay: Millis;
   /** The reason for the delay. */

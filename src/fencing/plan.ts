@@ -2,9 +2,9 @@
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 
-export interface PlannedShot {
+export interface PlannedPowerOff {
   readonly device: FenceDevice;
   /** `reboot` is only for agents without `off`. The target restarts automatically, so status cannot confirm it off. */
   readonly command: 'off' | 'reboot';
@@ -22,7 +22,7 @@ export interface MethodPlan {
   readonly kind: 'plan';
   readonly method: string;
   /** The devices to power off, in order; at least one. The target is fenced when all are confirmed off. */
-  readonly off: readonly PlannedShot[];
+  readonly off: readonly PlannedPowerOff[];
   /** Devices to power on after the fence has been recorded, in this order. */
   readonly on: readonly FenceDevice[];
 }
@@ -54,7 +54,7 @@ const LINES: ReadonlyMap<string, Line> = new Map<string, Line>([
 /** Never throws. An unusable method is returned as a value, so that the next one can be tried. */
 export function planMethod(
   method: FenceMethod,
-  requested: FenceWish,
+  requested: RequestedFenceAction,
   abilities: Abilities,
   doubted: (device: FenceDevice) => boolean = () => false,
 ): MethodPlan | UnusableMethod {
@@ -89,7 +89,7 @@ export function planMethod(
 /** Returns the devices with an explicit `on` action or, if there are none, the devices to reboot. */
 function onLines(
   lines: readonly { readonly device: FenceDevice; readonly line: Line }[],
-  requested: FenceWish,
+  requested: RequestedFenceAction,
 ): readonly FenceDevice[] {
   if (requested === 'off') return [];
   const explicit = lines.filter(({ line }) => line === 'on');
@@ -97,7 +97,7 @@ function onLines(
   return (explicit.length > 0 ? explicit : implied).map(({ device }) => device);
 }
 
-function planPowerOff(device: FenceDevice, metadata: AgentMetadata | undefined): PlannedShot {
+function planPowerOff(device: FenceDevice, metadata: AgentMetadata | undefined): PlannedPowerOff {
   const isPower = !leavesRunning(device.agent) && metadata?.actions.has('reboot') !== false;
   const kind = isPower ? {} : { leavesHostUp: true as const };
   if (metadata === undefined) return { device, command: 'off', verifiable: true, cutsPower: false, ...kind };

@@ -5,7 +5,7 @@ import { driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** How long a power-off may take to have an effect: the default `power_timeout` of fence-agents. */
-export const LANDS_WITHIN: Millis = 20_000;
+export const POWER_OFF_TIMEOUT: Millis = 20_000;
 
 /** Returns the time after a power-off command during which readings from these devices are not accepted. */
 export function powerWait(devices: readonly FenceDevice[]): Millis {
@@ -14,14 +14,14 @@ export function powerWait(devices: readonly FenceDevice[]): Millis {
 
 /** How long after `powerWait` the power is polled before the attempt fails. */
 export function pollingTime(devices: readonly FenceDevice[]): Millis {
-  const usual = Math.min(LANDS_WITHIN, Math.max(0, ...devices.map(({ timeout }) => timeout)));
+  const usual = Math.min(POWER_OFF_TIMEOUT, Math.max(0, ...devices.map(({ timeout }) => timeout)));
   return Math.max(usual, longest(devices, 'power_timeout'));
 }
 
 /** How long a power-off command to a device of these methods can still take effect. */
 export function landingTime(methods: readonly FenceMethod[]): Millis {
   const devices = methods.flatMap((method) => method.devices);
-  return Math.max(LANDS_WITHIN, powerWait(devices) + longest(devices, 'power_timeout'));
+  return Math.max(POWER_OFF_TIMEOUT, powerWait(devices) + longest(devices, 'power_timeout'));
 }
 
 /** The longest `power_wait` of any node. */

@@ -48,7 +48,7 @@ export interface Pace {
 }
 
 /** The assumed power-off time until a fence has measured it. A BMC may hold the button for 4 s after it responds. */
-export const UNSEEN_OFF_MS: Millis = 5_000;
+export const ASSUMED_OFF_MS: Millis = 5_000;
 /** How late a node may start its turn, because clocks, schedulers and BMCs are not exact. */
 export const MARGIN: Millis = 1_000;
 /** The margin of the shortest first turn, within which the view that declares the loss must be stored. */
@@ -95,7 +95,7 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
  * Returns how long the node that went first must wait before a retry, `elapsed` ms after the loss. A command during the
  * peer's turn could cross the peer's command and power off both nodes. After that turn, the race is over.
  */
-export function untilOthersTurnIsOver(pace: Pace, elapsed: Millis): Millis {
+export function untilPeerTurnEnds(pace: Pace, elapsed: Millis): Millis {
   const { second, longer } = turnsOf(pace);
   // Without a delay, the peer may fence at any time.
   const isBefore = second === 0 || elapsed + landsWithin(pace) <= second - savedMs(pace);
@@ -123,7 +123,7 @@ export function safeDelays(
   readonly least: Millis;
   readonly auto: Millis;
 } {
-  const unseen = { ...race, offMs: Math.max(UNSEEN_OFF_MS, powerWait) };
+  const unseen = { ...race, offMs: Math.max(ASSUMED_OFF_MS, powerWait) };
   return { least: race.skew + landsWithin(unseen), auto: stepOf(unseen) };
 }
 
@@ -134,11 +134,11 @@ function landsWithin(pace: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
 
 /** The time to check the ping targets and then the devices. */
 function isolationCheckMs({ offMs, asksPings }: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
-  return asksPings ? isolationMs(offMs / CALLS_PER_SHOT) : 0;
+  return asksPings ? isolationMs(offMs / CALLS_PER_POWER_OFF) : 0;
 }
 
 /** One `off` makes three calls to a device, as in fence_ipmilan: status, the command and status again. */
-export const CALLS_PER_SHOT = 3;
+export const CALLS_PER_POWER_OFF = 3;
 
 /** The time within which a fence that the peer may have just started takes effect. */
 export function stepOf(pace: Pick<Pace, 'skew' | 'offMs' | 'asksPings'>): Millis {

@@ -4,7 +4,7 @@ import { callAgent } from '#src/fencing/agents/calls.ts';
 import { outagesOf, STABLE_FOR, type Trust } from '#src/fencing/agents/outages.ts';
 import type { AgentAction, AgentAnswer, AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
-import type { PlannedShot } from '#src/fencing/plan.ts';
+import type { PlannedPowerOff } from '#src/fencing/plan.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 
 /** The ports of one attempt. */
@@ -35,14 +35,14 @@ export function attemptPorts(
 /** Returns evidence that the target is alive although these devices report it off, if there is any. */
 export async function signOfLife(
   { liveness }: AttemptPorts,
-  commands: readonly PlannedShot[],
+  commands: readonly PlannedPowerOff[],
   cancel: AbortSignal,
 ): Promise<string | undefined> {
   const devices = powerDevices(commands);
   return devices.length === 0 ? undefined : liveness?.check(devices, cancel);
 }
 
-export function powerDevices(commands: readonly PlannedShot[]): readonly FenceDevice[] {
+export function powerDevices(commands: readonly PlannedPowerOff[]): readonly FenceDevice[] {
   return commands.filter(({ leavesHostUp }) => leavesHostUp !== true).map(({ device }) => device);
 }
 
@@ -62,7 +62,7 @@ export type Reading =
 /** Reads the devices in order, and stops at the first one that does not read off. */
 export async function readAll(
   ports: AttemptPorts,
-  commands: readonly PlannedShot[],
+  commands: readonly PlannedPowerOff[],
   cancel: AbortSignal,
 ): Promise<Reading> {
   let ms = 0;

@@ -34,7 +34,7 @@ export function createFiles(): Files {
     rotate: (path, limit) => attempt(() => rotate(path, limit), `rotate ${path}`),
     remove: (path) => ignoringAbsent(unlink(path), `remove ${path}`),
     list: (directory) => attempt(() => readdir(directory), `list ${directory}`),
-    makeFolder: (path, mode) =>
+    makeDirectory: (path, mode) =>
       attempt(async () => {
         await mkdir(path, { recursive: true, mode: mode ?? 0o755 });
       }, `create the directory ${path}`),

@@ -19,6 +19,6 @@ export function commandFile(name: string): string {
 }
 
 /** The directory of the static files that picket-web serves. */
-export function pageFolder(): string {
+export function pageDirectory(): string {
   return fileURLToPath(new URL(HAS_SOURCES ? '../apps/web/page' : `${BUNDLE}page`, HERE));
 }

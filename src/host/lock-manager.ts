@@ -15,9 +15,9 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
   type Commands,
   HostError,
-  LED_BY_OTHERS,
   type LockManager,
   type LockspaceEvent,
+  MANAGED_BY_CONTROLD,
   type ProcessId,
 } from '#src/host/ports.ts';
 
@@ -66,10 +66,10 @@ export function createLockManager(commands: Commands): LockManager {
     `${at(lockspace)}/nodes/${id}/release_recover`;
 
   return {
-    async isLedByOthers() {
+    async isDlmControldInUse() {
       const outcome = await commands.run({
         file: 'sh',
-        args: ['-c', LED_BY_OTHERS],
+        args: ['-c', MANAGED_BY_CONTROLD],
         env: ENVIRONMENT,
         timeout: LOAD_MS,
       });

@@ -1,7 +1,7 @@
 /** The port to the kernel's lock manager, exported through ports.ts. */
 
 /** A shell script that succeeds if dlm_controld (with corosync) manages the lock manager, or is enabled to do so. */
-export const LED_BY_OTHERS =
+export const MANAGED_BY_CONTROLD =
   'pgrep -x dlm_controld >/dev/null || systemctl --quiet is-enabled dlm.service 2>/dev/null';
 
 /**
@@ -11,7 +11,7 @@ export const LED_BY_OTHERS =
  */
 export interface LockManager {
   /** Whether dlm_controld manages the lock manager. If it does, Picket must not change anything. */
-  isLedByOthers(): Promise<boolean>;
+  isDlmControldInUse(): Promise<boolean>;
   /** Prepares the kernel for the lockspaces of that cluster. Safe to call repeatedly. */
   begin(cluster: string): Promise<void>;
   /**

@@ -90,11 +90,11 @@ export function memoryFiles(files: Files, directory: string): Files {
         () => readdirSync(path),
         () => files.list(path),
       ),
-    makeFolder: (path, mode) =>
+    makeDirectory: (path, mode) =>
       trySync(
         path,
         () => (lstat(path)?.isDirectory() ? undefined : UNUSUAL),
-        () => files.makeFolder(path, mode),
+        () => files.makeDirectory(path, mode),
       ),
     remove: (path) =>
       trySync(

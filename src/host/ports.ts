@@ -20,7 +20,7 @@ export type {
   DrbdResource,
   DrbdResync,
 } from './drbd-port.ts';
-export { LED_BY_OTHERS, type LockManager, type LockspaceEvent } from './lock-port.ts';
+export { type LockManager, type LockspaceEvent, MANAGED_BY_CONTROLD } from './lock-port.ts';
 
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; never jumps with the wall clock. Use it for every decision. */
@@ -238,7 +238,7 @@ export interface Files {
   remove(path: string): Promise<void>;
   list(directory: string): Promise<readonly string[]>;
   /** Creates the directory and its parents. */
-  makeFolder(path: string, mode?: number): Promise<void>;
+  makeDirectory(path: string, mode?: number): Promise<void>;
   stat(path: string): Promise<FileStat | undefined>;
 }
 

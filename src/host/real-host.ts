@@ -1,5 +1,5 @@
 /** Creates all ports of the real host for the daemon. */
-import { answeringFiles } from '#src/host/answering-files.ts';
+
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
@@ -10,6 +10,7 @@ import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
 import { createNotify } from '#src/host/notify.ts';
 import type { Host } from '#src/host/ports.ts';
+import { probedFiles } from '#src/host/probed-files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import { preloadSpawn } from '#src/host/spawn.ts';
@@ -21,7 +22,7 @@ export interface HostOptions {
   /** A file with a per-node boot ID, for nodes that share a kernel. */
   readonly bootIdFile?: string;
   /** The runtime directory, which is emptied at boot. */
-  readonly runFolder?: string;
+  readonly runDirectory?: string;
   /** Overrides the configured watchdog device. */
   readonly watchdog?: string;
   /** See NotifyOptions. */
@@ -33,14 +34,14 @@ export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
   void preloadSpawn();
   const commands = createCommands();
-  const files = answeringFiles(createFiles(), commands);
+  const files = probedFiles(createFiles(), commands);
   return {
     clock: createClock(),
     random: createRandom(),
     datagrams: createDatagrams(),
     sessions: createSessions(),
     commands,
-    files: options.runFolder === undefined ? files : memoryFiles(files, options.runFolder),
+    files: options.runDirectory === undefined ? files : memoryFiles(files, options.runDirectory),
     log,
     kernel: createKernel(options.bootIdFile === undefined ? {} : { bootIdFile: options.bootIdFile }),
     webhooks: createWebhooks(),

@@ -39,7 +39,7 @@ let execa: Promise<Execa> | undefined;
 
 /** Runs `fork` without OOM protection. `fork` must create its child synchronously. */
 type Unsheltered = <T>(fork: () => T) => T;
-const unsheltered = createUnsheltered();
+const unsheltered = createOomUnprotected();
 
 /** Loads the library in advance, so that the first fence does not wait for a disk that may be failing. */
 export function preloadSpawn(): Promise<Execa> {
@@ -136,7 +136,7 @@ function missing(spec: Pick<SpawnSpec, 'file' | 'env'>): string {
  * is raised to 0 around each fork. Neither raising nor restoring it requires privileges. The score is read at the first
  * fork. If the kernel rejects the change, the fork still happens. `file` is for tests.
  */
-export function createUnsheltered(file = '/proc/self/oom_score_adj'): Unsheltered {
+export function createOomUnprotected(file = '/proc/self/oom_score_adj'): Unsheltered {
   let own: number | undefined;
   return (fork) => {
     own ??= readScore(file);

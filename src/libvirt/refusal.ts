@@ -39,7 +39,7 @@ export function isOff(refusal: Refusal): boolean {
 }
 
 /** The request timed out after waiting 30 s for another libvirt job on the guest. */
-export function isOutOfTurn(refusal: Refusal): boolean {
+export function isJobLockTimeout(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.timeout, /cannot acquire state change lock|Timed out/);
 }
 

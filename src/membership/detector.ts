@@ -41,7 +41,7 @@ export interface HeardResult {
   readonly change: PeerChange | undefined;
   readonly greet: boolean;
   /** The peer's announced state has changed, for example to leaving or back to member. */
-  readonly saysAgain: boolean;
+  readonly announcementChanged: boolean;
 }
 
 interface Peer {
@@ -148,8 +148,9 @@ export class Detector {
         ? undefined
         : { id: peer.id, from: before, to: peer.state, renewed, silentFor: 0 };
     const announced = peer.heartbeat;
-    const saysAgain = announced?.state !== previous?.state || announced?.toLeave !== previous?.toLeave;
-    return { verdict: 'accepted', change, greet: renewed || !hearsUs, saysAgain };
+    const announcementChanged =
+      announced?.state !== previous?.state || announced?.toLeave !== previous?.toLeave;
+    return { verdict: 'accepted', change, greet: renewed || !hearsUs, announcementChanged };
   }
 
   /** Checks for missing heartbeats. Call it when `nextCheck` is due. */
@@ -284,7 +285,7 @@ export class Detector {
 
   #unproven(peer: Peer, heartbeat: Heartbeat, link: number, at: Millis): HeardResult {
     peer.candidate = hearCandidate(peer.candidate, heartbeat, link, at);
-    return { verdict: 'unproven', change: undefined, greet: true, saysAgain: false };
+    return { verdict: 'unproven', change: undefined, greet: true, announcementChanged: false };
   }
 
   #adopt(peer: Peer, incarnation: Incarnation): void {
@@ -391,5 +392,5 @@ function isSuperseded(peer: Peer, incarnation: Incarnation): boolean {
 }
 
 function ignored(verdict: HeardResult['verdict']): HeardResult {
-  return { verdict, change: undefined, greet: false, saysAgain: false };
+  return { verdict, change: undefined, greet: false, announcementChanged: false };
 }

@@ -1,6 +1,6 @@
 /** Identifies this run of the daemon by the kernel's boot ID and a persistent start counter. */
 import type { Files } from '#src/host/ports.ts';
-import type { DurableFolder } from './durable-folder.ts';
+import type { DurableDirectory } from './durable-directory.ts';
 import type { Incarnation } from './types.ts';
 
 const NAME = 'starts';
@@ -11,7 +11,7 @@ const NAME = 'starts';
  */
 export async function nextIncarnation(
   files: Files,
-  directory: DurableFolder,
+  directory: DurableDirectory,
   bootId: string,
   known: readonly Incarnation[] = [],
 ): Promise<Incarnation> {

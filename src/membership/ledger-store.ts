@@ -8,7 +8,7 @@
 import type { Files, Log } from '#src/host/ports.ts';
 import { valueText } from '#src/wire/epochs.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
-import type { DurableFolder } from './durable-folder.ts';
+import type { DurableDirectory } from './durable-directory.ts';
 import type { Epoch, LedgerRecord, Member, View } from './types.ts';
 
 export interface DurableState {
@@ -45,7 +45,7 @@ const NAME = 'ledger';
 const ALTERNATIVE_REMEDY =
   'or, only if another cluster node is running, move the file aside so that this node recovers its state from that node';
 
-export function createLedgerStore(files: Files, directory: DurableFolder, log: Log): LedgerStore {
+export function createLedgerStore(files: Files, directory: DurableDirectory, log: Log): LedgerStore {
   const path = `${directory.path}/${NAME}`;
   return {
     async load() {

@@ -11,7 +11,7 @@ export function nodeKey(id: NodeId): string {
 }
 
 /** The ledger that the coordinator knows all members have stored. Members may be one change ahead. */
-export function ledgerInForce(agreement: {
+export function committedLedger(agreement: {
   readonly ledger: Ledger;
   readonly ledgerBeforeDoubt: Ledger | undefined;
 }): Ledger {

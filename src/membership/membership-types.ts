@@ -36,7 +36,7 @@ export interface MembershipDelegate
   handle(from: Member, request: Request): Promise<Reply>;
   peerChanged(change: PeerChange): void;
   /** The state in a peer's heartbeats has changed, for example to leaving or back to member. */
-  peerSaysAgain(peer: NodeId): void;
+  peerAnnouncementChanged(peer: NodeId): void;
   /** Whether this node has been asked to leave but cannot do so yet. */
   toLeave?(): boolean;
   feedsBmc?(): boolean;

@@ -132,7 +132,7 @@ export class Membership {
       sendNow: () => this.#heartbeats.sendNow(),
       barred: (peer) => delegate.barred(peer),
       active: () => this.agreement.activeView !== undefined,
-      began: (peer) => delegate.peerSaysAgain(peer),
+      began: (peer) => delegate.peerAnnouncementChanged(peer),
       clock,
       log,
     });
@@ -375,7 +375,7 @@ export class Membership {
 
   #heard(heartbeat: Heartbeat, link: number, at: Millis): HeardResult['verdict'] {
     const { log } = this.#deps;
-    const { verdict, change, greet, saysAgain } = this.#detector.heard(heartbeat, link, at);
+    const { verdict, change, greet, announcementChanged } = this.#detector.heard(heartbeat, link, at);
     if (verdict === 'replayed' || verdict === 'stale-incarnation' || verdict === 'unknown-sender') {
       log.debug({ sender: heartbeat.sender, sequence: heartbeat.sequence, verdict }, 'ignored a heartbeat');
     }
@@ -387,7 +387,7 @@ export class Membership {
     if (greet) this.#heartbeats.greet(heartbeat.sender, link);
     this.#sessions.connect(heartbeat.sender);
     if (change !== undefined) this.#changed(change);
-    if (saysAgain) this.#deps.delegate.peerSaysAgain(heartbeat.sender);
+    if (announcementChanged) this.#deps.delegate.peerAnnouncementChanged(heartbeat.sender);
     this.#verdicts.arm();
     return verdict;
   }

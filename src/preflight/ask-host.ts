@@ -41,7 +41,7 @@ export function askAsRoot(
 }
 
 /** Like `askAsRoot`, but also returns the outcome of a failed program. Undefined if the program did not finish. */
-export async function tellAsRoot(
+export async function runAsRoot(
   ports: AskPorts,
   file: string,
   args: readonly string[],
@@ -52,7 +52,11 @@ export async function tellAsRoot(
 }
 
 /** Like `ask`, but also returns the partial output of a program that failed or was killed. */
-export async function askForParts(ports: AskPorts, file: string, args: readonly string[]): Promise<string> {
+export async function askForPartialOutput(
+  ports: AskPorts,
+  file: string,
+  args: readonly string[],
+): Promise<string> {
   const outcome = await run(ports, file, args);
   return outcome.kind === 'not-started' ? '' : outcome.stdout;
 }

@@ -14,12 +14,12 @@ import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } fro
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import type { HostQuestions } from './questions.ts';
-import { lookForThings } from './things-here.ts';
+import { checkHostRequirements } from './requirements-check.ts';
 
 export interface HostCheckDeps {
   readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
   readonly agents: AgentRegistry;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** Services that may already be running here. Their addresses are not checked again. */
   readonly before?: readonly ServiceConfig[];
   /** See Operation.unnoted. */
@@ -76,7 +76,7 @@ async function checkFenceAgents(
 
 async function checkAddresses(
   { node, cluster, services, addresses }: HostQuestions,
-  { ports, agents, runFolder, before = [], unnoted }: HostCheckDeps,
+  { ports, agents, runDirectory, before = [], unnoted }: HostCheckDeps,
   problems: Problems,
 ): Promise<void> {
   if (node === undefined) return;
@@ -86,7 +86,7 @@ async function checkAddresses(
     log: NO_LOG,
     nodeName: node,
     clusterName: cluster,
-    runFolder,
+    runDirectory,
     ...(unnoted && { unnoted }),
   });
   for (const { service, resource, why } of await hostObjections(runner, before, services)) {
@@ -103,7 +103,7 @@ async function checkRequirements(
   { ports }: HostCheckDeps,
   problems: Problems,
 ): Promise<void> {
-  for (const finding of await lookForThings(ports, questions.wanted)) {
+  for (const finding of await checkHostRequirements(ports, questions.wanted)) {
     const { wanted, severity = 'warning', message, hint, ...details } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
     const area = isStorage ? 'storage' : 'cluster.xml';

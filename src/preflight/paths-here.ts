@@ -3,9 +3,9 @@
  * accesses its files, and a few such calls in the daemon would block all of its own file I/O.
  */
 import { nearest } from '#src/config/suggest.ts';
-import { type AskPorts, ask, askForParts } from './ask-host.ts';
+import { type AskPorts, ask, askForPartialOutput } from './ask-host.ts';
 
-export interface Sight {
+export interface Observation {
   /** `unclear` means that this user has no permission to check the path. */
   readonly is: 'missing' | 'unclear' | 'folder' | 'file' | 'program' | 'other';
   /** Path of a program of that name in PATH. */
@@ -59,10 +59,10 @@ done
 wait`;
 
 /** Checks absolute paths and program names. Paths that time out are omitted from the result. Never rejects. */
-export async function lookAtPaths(
+export async function inspectPaths(
   ports: AskPorts,
   paths: readonly string[],
-): Promise<ReadonlyMap<string, Sight>> {
+): Promise<ReadonlyMap<string, Observation>> {
   const all = [...new Set(paths)].filter((path) => path !== '' && !path.includes('\0'));
   const parts = Array.from({ length: Math.ceil(all.length / BATCH_SIZE) }, (_, index) =>
     inspectBatch(ports, all.slice(index * BATCH_SIZE, (index + 1) * BATCH_SIZE)),
@@ -73,20 +73,20 @@ export async function lookAtPaths(
 async function inspectBatch(
   ports: AskPorts,
   paths: readonly string[],
-): Promise<readonly (readonly [path: string, info: Sight])[]> {
+): Promise<readonly (readonly [path: string, info: Observation])[]> {
   const directories = [...Map.groupBy(paths, (path) => path.slice(0, path.lastIndexOf('/') + 1)).values()];
   const lanes = Map.groupBy(directories.entries(), ([index]) => index % MAX_PROCESSES).values();
   const asked = [...lanes].flatMap((lane) => [...lane.flatMap(([, directory]) => directory), '']);
-  const output = await askForParts(ports, 'sh', ['-c', INSPECT_SCRIPT, 'sh', ...asked]);
+  const output = await askForPartialOutput(ports, 'sh', ['-c', INSPECT_SCRIPT, 'sh', ...asked]);
   return [...output.matchAll(/^(\d+) (\w+) ?(\/.*)?$/gm)].flatMap(([, number, is, elsewhere]) => {
     const path = asked[Number(number)];
-    const info = { is, ...(elsewhere !== undefined && { elsewhere }) } as Sight;
+    const info = { is, ...(elsewhere !== undefined && { elsewhere }) } as Observation;
     return path === undefined ? [] : [[path, info] as const];
   });
 }
 
 /** Lists directories to suggest similar names. An unreadable directory yields no names. Never rejects. */
-export async function listFolders(
+export async function listDirectories(
   ports: AskPorts,
   directories: readonly string[],
 ): Promise<ReadonlyMap<string, readonly string[]>> {

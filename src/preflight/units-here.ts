@@ -1,6 +1,6 @@
 /** Checks that the required systemd units exist on this host and are not enabled. */
 import type { AskPorts } from './ask-host.ts';
-import { createGuess, listFolders } from './paths-here.ts';
+import { createGuess, listDirectories } from './paths-here.ts';
 import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
 import type { Complaint, Finding, Wanted } from './wanted.ts';
 
@@ -67,5 +67,5 @@ export function guestStarter(unit: string): Complaint {
 
 /** Lists the unit files directly, because systemctl takes seconds to do so on a busy host. */
 async function knownUnits(ports: AskPorts): Promise<readonly string[]> {
-  return [...(await listFolders(ports, UNIT_DIRECTORIES)).values()].flat();
+  return [...(await listDirectories(ports, UNIT_DIRECTORIES)).values()].flat();
 }

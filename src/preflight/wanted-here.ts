@@ -1,6 +1,6 @@
 /** Collects the requirements that a cluster.xml places on one node, for its services and for the cluster itself. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import { placeOfNode } from '#src/config/address-meanings.ts';
+import { placeOfNode } from '#src/config/address-conflicts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -10,7 +10,7 @@ import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
 import { mayRunOn } from './may-run.ts';
 import { placeIn, resourcePlaces } from './places.ts';
-import { type ResourceWant, wantsOf } from './resource-wants.ts';
+import { type ResourceWant, wantsOf } from './resource-requirements.ts';
 import type { Wanted } from './wanted.ts';
 
 export interface File {

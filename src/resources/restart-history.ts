@@ -1,8 +1,8 @@
 /** Chooses how to recover a failed service: restart in place, relocate or disable. These are rgmanager's rules. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Unsteady } from './service-entry.ts';
-import { deservesAnotherNode } from './unsteady.ts';
+import { shouldRelocate } from './flapping.ts';
+import type { Flapping } from './service-entry.ts';
 
 /** The length of the history if max_restarts is not set. The entry's `unsteady` field holds the total. */
 const KEPT_WITHOUT_LIMIT = 10;
@@ -26,7 +26,7 @@ export function chooseRecovery(
   service: ServiceConfig,
   restarts: readonly Millis[],
   now: Millis,
-  flapping?: Unsteady,
+  flapping?: Flapping,
 ): RecoveryChoice {
   switch (service.recovery) {
     case 'disable':
@@ -38,7 +38,7 @@ export function chooseRecovery(
       const counted = countedRestarts(service, restarts, now);
       if (service.maxRestarts === 0) {
         const kept = [...counted, now].slice(-KEPT_WITHOUT_LIMIT);
-        if (flapping === undefined || service.recovery !== 'restart' || !deservesAnotherNode(flapping))
+        if (flapping === undefined || service.recovery !== 'restart' || !shouldRelocate(flapping))
           return restartInPlace(kept, 'restarting in place');
         const why = `${flapping.here} failures in a row, relocating if possible`;
         return { after: 'relocate', restarts: kept, mayReturn: true, why };

@@ -44,7 +44,7 @@ export interface ServiceEntry {
   /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;
   /** Failures of the running service since an operator last enabled it, if any. */
-  readonly unsteady?: Unsteady | undefined;
+  readonly unsteady?: Flapping | undefined;
   /** Independent resources that the owner reports as down while the service runs, if any. */
   readonly partial?: readonly ServicePart[] | undefined;
   /** Nodes whose copy Picket has paused in the `error` that began at `since`. Read it with `pausedOn`. */
@@ -103,7 +103,7 @@ export interface Failure {
 }
 
 /** A series of failures less than a minute apart. Times are in wall-clock ms. */
-export interface Unsteady {
+export interface Flapping {
   /** Time of the first failure of the series. */
   readonly since: Millis;
   readonly count: number;

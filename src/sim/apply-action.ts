@@ -38,7 +38,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'restart-daemon':
       return withDaemon(world.host(what.node), (host) => host.restartDaemon());
     case 'leave':
-      return withDaemon(world.host(what.node), (host) => void host.leaveAtLast());
+      return withDaemon(world.host(what.node), (host) => void host.leaveWhenPossible());
     case 'pause':
       return changes(world.host(what.node), 'paused', (host) => host.pause(what.ms));
     case 'stop-daemon':
@@ -216,7 +216,7 @@ function applyManualMigration(world: World, { service, target }: Of<'by-hand'>):
   if (!isGuest || from === undefined || from === target) return false;
   const isThere = [from, target].every((id) => world.host(id).powered && !world.host(id).paused);
   const reaches = world.network.passes(from, target, 0) && world.network.passes(target, from, 0);
-  return isThere && reaches && world.services.moveByHand(service, from, target);
+  return isThere && reaches && world.services.migrateManually(service, from, target);
 }
 
 function behave({ services, locks }: World, { service, node, operation, manner }: Of<'behave'>): boolean {

@@ -10,14 +10,14 @@ import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import type { EventScope } from '#src/conditions/events/catalogue.ts';
+import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Clock, Files, Log, Millis, Watchdogs } from '#src/host/ports.ts';
-import { createDurableFolder } from '#src/membership/durable-folder.ts';
+import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import { createLedgerStore, type DurableState } from '#src/membership/ledger-store.ts';
@@ -81,7 +81,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   const clock = createClock(timeline, parts.wallAtStart, life);
   const files = createFiles({ disk, timeline, dice, life, processes });
   const commands = createCommands(timeline, processes, life, parts.follow);
-  const directory = createDurableFolder(files, STATE, log);
+  const directory = createDurableDirectory(files, STATE, log);
   const store = createLedgerStore(files, directory, log);
   const { state, problem } = await store.load();
   const configuration = await openConfiguration(files, log, `${STATE}/config`, parts.config(), state);
@@ -114,7 +114,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
         parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
     events,
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     inSyncPath: `${STATE}/drbd.json`,
     ...(parts.programs.has('drbdsetup') && { drbd: createDrbd(commands) }),
     ports: {
@@ -139,7 +139,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   made(node);
   await node.start();
-  scheduleHousekeeping(clock, () => void directory.layBallast().catch(() => undefined));
+  scheduleHousekeeping(clock, () => void directory.createBallast().catch(() => undefined));
 }
 
 /** An interface that is down reports no carrier, just like an unplugged one. */

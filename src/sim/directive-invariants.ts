@@ -10,7 +10,7 @@ import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { compareEpochs } from './epochs.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 
 export interface DirectiveInvariants {
@@ -33,7 +33,7 @@ export interface DirectiveInvariants {
 export interface DirectiveInvariantsDeps {
   readonly hosts: readonly SimHost[];
   readonly now: () => Millis;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
 }
 
 type Aspect = 'disabled' | 'frozen';

@@ -16,7 +16,7 @@ import {
   syncTarget,
 } from './drbd-device.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 import type { Dice } from './random.ts';
 
 export interface DrbdParts {
@@ -31,7 +31,7 @@ export interface DrbdParts {
   readonly isActive: (service: string, node: number) => boolean;
   /** Whether a fence device has reported a false result, so that both sides may have continued. */
   readonly excused: () => boolean;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
 }
 
 export interface DrbdWorld {

@@ -18,10 +18,10 @@ import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
-import { MOST_BOOT_MS } from './host.ts';
+import { MAX_BOOT_MS } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
-import { FAIR, MOST_DELAY_MS, WHOLE_MTU } from './network.ts';
+import { FAIR, MAX_PACKET_DELAY_MS, WHOLE_MTU } from './network.ts';
 import type { World } from './world-type.ts';
 
 const POLL_MS = 1_000;
@@ -42,7 +42,7 @@ function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
     watchdog === undefined ? 0 : heartbeat.deadtime + quorum.noQuorumGrace + 2 * watchdog.timeout;
   return (
     selfFence +
-    MOST_BOOT_MS +
+    MAX_BOOT_MS +
     heartbeat.initdead +
     10 * heartbeat.deadtime +
     heartbeat.restartHold +
@@ -58,7 +58,7 @@ export function repair(world: World, invariants: Invariants): void {
   network.interfaces.repair();
   for (const link of config.heartbeat.links.keys()) network.setMtu(link, WHOLE_MTU);
   network.setWeather(FAIR);
-  network.setLatency(MOST_DELAY_MS);
+  network.setLatency(MAX_PACKET_DELAY_MS);
   world.pingTarget.setUp(true);
   world.witness.setUp(true);
   for (const host of world.hosts) {

@@ -6,7 +6,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { DeviceMode } from './action.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 
 export interface FencingInvariants {
   /** Exempts a fence that an operator requested. */
@@ -23,7 +23,7 @@ export interface FencingInvariantsDeps {
   /** Delay of the node's device after its answer, 0 unless it is `late`. */
   readonly lateness: (node: number) => Millis;
   readonly now: () => Millis;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
   /** See ViewInvariants. */
   readonly weakness: (node: number, target: number) => string | undefined;
 }

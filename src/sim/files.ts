@@ -98,7 +98,7 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
       const inside = [...disk.files.keys()].filter((path) => path.startsWith(`${directory}/`));
       return [...new Set(inside.map((path) => path.slice(directory.length + 1).split('/')[0] ?? ''))];
     },
-    makeFolder: async () => {},
+    makeDirectory: async () => {},
     async stat(path) {
       const content = disk.files.get(path);
       if (content === undefined) return undefined;

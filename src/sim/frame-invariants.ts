@@ -10,7 +10,7 @@ import { picket } from '#src/wire/messages.js';
 import { LEDGER } from './daemon-run.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 import { readLedgerHead } from './ledger-file.ts';
 
 export interface FrameInvariants {
@@ -18,7 +18,10 @@ export interface FrameInvariants {
   sent(node: number, bytes: Uint8Array): void;
 }
 
-export function createFrameInvariants(host: (id: number) => SimHost, report: Accuse): FrameInvariants {
+export function createFrameInvariants(
+  host: (id: number) => SimHost,
+  report: ReportViolation,
+): FrameInvariants {
   /** Members of each proposal, by its epoch. */
   const proposals = new Map<string, readonly Member[]>();
 

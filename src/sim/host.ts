@@ -13,7 +13,7 @@ import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
 import { createProcesses } from './processes.ts';
-import { createStandstill, type Standstill } from './standstill.ts';
+import { createStallGate, type StallGate } from './stall-gate.ts';
 import { createSimWatchdog } from './watchdog.ts';
 
 export interface SimHost extends Powered {
@@ -48,7 +48,7 @@ export interface SimHost extends Powered {
   /** Leaves the cluster and stops the daemon. If the node may not leave, resolves with the reason and keeps running. */
   leave(): Promise<string | undefined>;
   /** `systemctl stop picket`. The node leaves as soon as nothing prevents it. */
-  leaveAtLast(): Promise<void>;
+  leaveWhenPossible(): Promise<void>;
   /** Performs a reboot that an operator requested through the daemon. The node leaves the cluster first. */
   reboot(): Promise<void>;
   pause(ms: Millis): void;
@@ -81,7 +81,7 @@ export interface HostDeps extends WorldParts {
 const EPOCH_MS = 1_800_000_000_000;
 /** This is shorter than a deadtime, so a host may return before its failure is detected. */
 const MIN_BOOT_MS = 2_000;
-export const MOST_BOOT_MS = 12_000;
+export const MAX_BOOT_MS = 12_000;
 /** systemd's RestartSec, see packaging/. */
 export const RESTART_MS = 1_000;
 /** Time after which a daemon that does not stop is killed. */
@@ -95,7 +95,7 @@ export function createHost(deps: HostDeps): SimHost {
   const disk = createDisk(() => {
     if (disk.writes !== 'ok') lastSlow = timeline.now;
   });
-  const hostGate = createStandstill(timeline);
+  const hostGate = createStallGate(timeline);
   const processes = createProcesses(timeline, deps.programs, hostGate);
   const watchdog = createSimWatchdog(timeline, () => {
     note(`the watchdog resets ${self.name}`);
@@ -112,7 +112,7 @@ export function createHost(deps: HostDeps): SimHost {
   let wallAtStart = EPOCH_MS;
   let lastLife = -Infinity;
   let lastStill = -Infinity;
-  let daemonGate: Standstill | undefined;
+  let daemonGate: StallGate | undefined;
   let life: Life | undefined;
   let daemon: Node | undefined;
   let keyRead: KeyFile = 'shared';
@@ -132,7 +132,7 @@ export function createHost(deps: HostDeps): SimHost {
   }
 
   function begin(): void {
-    const gate = createStandstill(timeline);
+    const gate = createStallGate(timeline);
     const mine = createLife([hostGate, gate]);
     life = mine;
     deps.began();
@@ -181,7 +181,7 @@ export function createHost(deps: HostDeps): SimHost {
     if (left !== undefined && daemon === left) end('killed');
   }
 
-  function resume(gate: Standstill | undefined): void {
+  function resume(gate: StallGate | undefined): void {
     if (gate?.still !== true) return;
     lastStill = timeline.now;
     note(`${self.name} resumes`);
@@ -251,7 +251,7 @@ export function createHost(deps: HostDeps): SimHost {
       bootId = Buffer.from(dice.bytes(16)).toString('hex');
       const boot = ++boots;
       note(`${self.name} powers on`);
-      timeline.after(deps.bootTime?.() ?? dice.between(MIN_BOOT_MS, MOST_BOOT_MS), () => {
+      timeline.after(deps.bootTime?.() ?? dice.between(MIN_BOOT_MS, MAX_BOOT_MS), () => {
         if (!powered || boot !== boots) return;
         hostGate.pass(() => {
           booted = true;
@@ -301,9 +301,9 @@ export function createHost(deps: HostDeps): SimHost {
       if (refusal === undefined) await stopped(leaving);
       return refusal;
     },
-    async leaveAtLast() {
+    async leaveWhenPossible() {
       const leaving = daemon;
-      await leaving?.leaveAtLast(() => {});
+      await leaving?.leaveWhenPossible(() => {});
       await stopped(leaving);
     },
     async reboot() {

@@ -30,7 +30,7 @@ export class Violation extends Error {
 }
 
 /** Reports a violation. The run ends after the current step. */
-export type Accuse = (rule: string, description: string) => void;
+export type ReportViolation = (rule: string, description: string) => void;
 
 export interface Invariants {
   /** An agent has begun to start the service, which may now be running on the node until proven otherwise. */
@@ -57,7 +57,7 @@ export interface Invariants {
   /** The nodes on which any resource of the service is currently active. */
   where(service: string): readonly number[];
   isActive(service: string, node: number, resource?: string): boolean;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
   /** Throws Violation if a rule has been violated. */
   check(): void;
 }
@@ -94,7 +94,8 @@ export function createInvariants(now: () => Millis): Invariants {
       unstoppable.delete(`${service}@${node}`);
     }
   };
-  const report: Accuse = (rule, description) => void broken.push(new Violation(rule, now(), description));
+  const report: ReportViolation = (rule, description) =>
+    void broken.push(new Violation(rule, now(), description));
 
   return {
     startedManually(service, node, resource) {

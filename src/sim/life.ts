@@ -2,7 +2,7 @@
  * The lifetime of one run of a simulated daemon. After a kill or a power loss, its timers no longer fire, its promises
  * never settle and its sockets are closed. While the daemon or its host is stalled, all events wait.
  */
-import type { Standstill } from './standstill.ts';
+import type { StallGate } from './stall-gate.ts';
 
 /** The kind of event: a timer, input queued in the kernel, or a datagram, for which buffer space is limited. */
 type Entry = 'timer' | 'input' | 'packet';
@@ -24,7 +24,7 @@ export interface Life {
 }
 
 /** `gates` are the stall gates of the host and the daemon, outermost first. */
-export function createLife(gates: readonly Standstill[] = []): Life {
+export function createLife(gates: readonly StallGate[] = []): Life {
   const endings: (() => void)[] = [];
   let over = false;
   let abrupt = false;
@@ -37,7 +37,7 @@ export function createLife(gates: readonly Standstill[] = []): Life {
   }
 
   /** Waits for `gate` to resume and then checks again, because another gate may have stalled by then. */
-  function waitBehind(gate: Standstill, fn: () => void, what: Entry): void {
+  function waitBehind(gate: StallGate, fn: () => void, what: Entry): void {
     const again = (): void => enter(fn, what);
     if (what === 'packet') gate.packet(again);
     else gate.pass(again, what);

@@ -11,7 +11,7 @@ import {
   type Millis,
 } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 import type { Life } from './life.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
@@ -30,7 +30,7 @@ export interface LockWorld {
   /** Wraps the `service` program to mount a file system before a start and unmount it after a stop. */
   program(node: number, service: Program): Program;
   /** Whether the service's start is continuing after its mount. That start was already checked when it began. */
-  letsGoOn(service: string, node: number): boolean;
+  isContinuingStart(service: string, node: number): boolean;
   /** `done` receives whether the mount succeeded. */
   mount(node: number, name: string, done: (ok: boolean) => void): void;
   unmount(node: number, name: string, done: () => void): void;
@@ -50,7 +50,7 @@ export interface LockParts {
   readonly timeline: Timeline;
   readonly dice: Dice;
   readonly nodes: readonly number[];
-  readonly report: Accuse;
+  readonly report: ReportViolation;
   /** Whether a fence device has reported a false result, which excuses violations. */
   readonly excused: () => boolean;
   /** Called when a mount begins for that service. */
@@ -230,7 +230,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
         return promise;
       };
       return {
-        isLedByOthers: async () => false,
+        isDlmControldInUse: async () => false,
         begin: () => call(() => undefined),
         async follow(_directory, onEvent) {
           const kernel = kernelOf(node);
@@ -296,7 +296,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
           },
         });
     },
-    letsGoOn: (service, node) => mounted === `${service}@${node}`,
+    isContinuingStart: (service, node) => mounted === `${service}@${node}`,
     mount,
     unmount,
     withdraw,

@@ -58,7 +58,7 @@ export interface Network {
 
 export const PORT = 694;
 const MIN_DELAY_MS = 0.1;
-export const MOST_DELAY_MS = 1;
+export const MAX_PACKET_DELAY_MS = 1;
 /** The default MTU of a link, which lets any datagram pass. */
 export const WHOLE_MTU = 65_535;
 /** The MTU of the hosts' interfaces, which limits the size of TCP segments. */
@@ -78,8 +78,8 @@ export function createNetwork(timeline: Timeline, dice: Dice, nodes: readonly No
   const interfaces = createInterfaces();
   const listeners = new Set<() => void>();
   let weather = FAIR;
-  let maxDelay = MOST_DELAY_MS;
-  let slowest = MOST_DELAY_MS;
+  let maxDelay = MAX_PACKET_DELAY_MS;
+  let slowest = MAX_PACKET_DELAY_MS;
 
   const key = (from: number, to: number, link: number): number => (from * 256 + to) * 256 + link;
   const passes = (from: number, to: number, link: number): boolean =>

@@ -6,7 +6,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 
 export interface PeerInvariants {
   /** The daemon of that node reported an event. */
@@ -21,7 +21,7 @@ export interface PeerInvariantsDeps {
   /** The maximum time that a packet can be in flight, including reordered packets. */
   readonly flight: () => Millis;
   readonly now: () => Millis;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
 }
 
 /** The time allowed for draining sockets after a stall. */

@@ -6,7 +6,7 @@ import type { Cancel, Command, CommandOutcome, Commands, ProcessId } from '#src/
 import { HostError } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
-import type { Standstill } from './standstill.ts';
+import type { StallGate } from './stall-gate.ts';
 
 /** A program schedules work with `run.after` and ends with `run.exit`. Killing it drops its scheduled work. */
 export type Program = (run: Run) => void;
@@ -41,7 +41,7 @@ interface Living {
 export function createProcesses(
   timeline: Timeline,
   programs: ReadonlyMap<string, Program>,
-  host?: Standstill,
+  host?: StallGate,
 ): Processes {
   const pass = host === undefined ? (fn: () => void) => fn() : (fn: () => void) => host.pass(fn);
   const living = new Map<number, Living>();

@@ -25,7 +25,7 @@ export interface ServiceWorld {
   /** Crashes a running service, or only that resource. */
   crash(service: string, node: number, resource?: string): void;
   /** Migrates a guest without Picket. Returns false if it is already migrating or the target has a copy. */
-  moveByHand(service: string, node: number, to: number): boolean;
+  migrateManually(service: string, node: number, to: number): boolean;
   /** Nodes on which a complete copy of the guest waits to be resumed. */
   copiesOf(service: string): readonly number[];
   /** An operator starts the service, or one resource, without Picket. False if it is active there already. */
@@ -53,7 +53,7 @@ export interface ServiceWitness {
   /** A stop failed, and the service may still run. */
   stopFailed(): void;
   /** The guest has moved to that node without Picket's involvement. */
-  movedByHand(service: string, node: number): void;
+  migratedManually(service: string, node: number): void;
   /** An operator has manually stopped all remaining resources of the service on that node. */
   cleanedUp(service: string, node: number): void;
   /** Whether the disks of a guest can be written on that node. */
@@ -253,7 +253,7 @@ export function createServiceWorld(
       if (resource === undefined) allGone(service, node);
       else setActive(service, node, false, resource);
     },
-    moveByHand(service, node, to) {
+    migrateManually(service, node, to) {
       if (guests.isOnItsWay(service) || guests.hasCopy(service, to)) return false;
       for (const resource of known.get(service) ?? []) {
         if (!invariants.isActive(service, node, resource)) continue;
@@ -262,7 +262,7 @@ export function createServiceWorld(
         runOn({ service, resource, node }, to);
         invariants.proven(service, node, resource);
       }
-      witness.movedByHand(service, to);
+      witness.migratedManually(service, to);
       return true;
     },
     startManually(service, node, only) {

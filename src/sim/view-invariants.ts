@@ -11,7 +11,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { LEDGER } from './daemon-run.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import type { SimHost } from './host.ts';
-import type { Accuse } from './invariants.ts';
+import type { ReportViolation } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 
 export interface ViewInvariants {
@@ -31,7 +31,7 @@ export interface ViewInvariantsDeps {
   readonly config: () => ClusterConfig;
   readonly hosts: readonly SimHost[];
   readonly now: () => Millis;
-  readonly report: Accuse;
+  readonly report: ReportViolation;
   /** The witness has granted this view its vote. */
   readonly granted: (view: View) => boolean;
 }

@@ -4,7 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { EventScope } from '#src/conditions/events/catalogue.ts';
+import type { EventScope } from '#src/conditions/events/catalog.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -115,7 +115,7 @@ export function createWorldFrom(
     resourcesOf(config),
     {
       startBegins(service, node) {
-        if (!locks.letsGoOn(service, node)) checkStart(service, node);
+        if (!locks.isContinuingStart(service, node)) checkStart(service, node);
         counter.started();
       },
       stoppedThere: (service, node) => relations.stoppedThere(service, node),
@@ -125,7 +125,7 @@ export function createWorldFrom(
         activeChanged?.(service, node, is);
       },
       stopFailed: () => count('stop-failed'),
-      movedByHand: (service, node) => views.comesTo(service, node),
+      migratedManually: (service, node) => views.comesTo(service, node),
       cleanedUp: (service, node) => drbd.demote(service, node),
       hasDisks,
     },

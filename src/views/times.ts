@@ -1,5 +1,5 @@
 /** Formats points in time as a time of day and an age. */
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 const DAY: Millis = 86_400_000;

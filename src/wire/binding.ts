@@ -24,7 +24,7 @@ export interface Binding {
   stop(): void;
 }
 
-export const BIND_AGAIN_MS: Millis = 3_000;
+export const BIND_RETRY_MS: Millis = 3_000;
 
 export function createBinding({ count, open, clock, log }: BindingDeps): Binding {
   const missing = new Map<number, string>();
@@ -59,7 +59,7 @@ export function createBinding({ count, open, clock, log }: BindingDeps): Binding
   }
 
   function scheduleRetry(): void {
-    if (missing.size > 0 && !stopped) timer = clock.after(BIND_AGAIN_MS, () => void retry());
+    if (missing.size > 0 && !stopped) timer = clock.after(BIND_RETRY_MS, () => void retry());
   }
 
   return {

@@ -41,7 +41,7 @@ export function makeBed(): Bed {
       service: 'service:web',
       nodeName: 'node1',
       clusterName: 'lab',
-      runFolder: join(folder, 'run'),
+      runDirectory: join(folder, 'run'),
       ports,
       log: SILENT,
       timeout: 10_000,

@@ -1,6 +1,6 @@
 /** The carrier of an interface as the kernel shows it, and of a bridge by its way out. */
 import { expect, test } from 'vitest';
-import { lookAtCarrier } from '#src/agents/carrier-look.ts';
+import { checkCarrier } from '#src/agents/carrier.ts';
 import { type FileStat, HostError } from '#src/host/ports.ts';
 
 /** `down`: reading the carrier is an error, as with the kernel. `taps` belong to guests. */
@@ -43,5 +43,5 @@ test.each([
   ['br0', kernel({ br0: '1', vnet0: '1' }, { br0: ['vnet0'] }, ['vnet0']), ''],
   ['br0', kernel({ br0: '0' }, { br0: [] }), 'br0 has no carrier'],
 ])('%s', async (name, files, why) => {
-  expect(await lookAtCarrier(files, name)).toBe(why);
+  expect(await checkCarrier(files, name)).toBe(why);
 });

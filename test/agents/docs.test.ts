@@ -1,8 +1,8 @@
 /** docs/agents.md has, for every type, the table that the agent's own description makes. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { TABLES } from '#src/agents/existing-types.ts';
 import { agents } from '#src/agents/registry.ts';
+import { TABLES } from '#src/agents/rgmanager-types.ts';
 import { referenceOf } from '#test/agents/reference.ts';
 
 /** Written by hand: they are older than the tables. */

@@ -1,7 +1,7 @@
 /** Who leads the kernel's lock manager decides what a start and a stop do besides: where dlm_controld does, nothing changes. */
 import { describe, expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
-import { underLocks } from '#src/agents/lock-manager.ts';
+import { withLockManager } from '#src/agents/lock-manager.ts';
 
 /** `isOthers`: dlm_controld leads the lock manager; undefined if that check times out. Node 1 is the local one. */
 async function ran(
@@ -41,7 +41,7 @@ async function ran(
       },
     },
   } as unknown as Operation;
-  const both = underLocks(agent('plain'), agent('led'));
+  const both = withLockManager(agent('plain'), agent('led'));
   const started = await both.start(operation);
   if (!started.ok) done.push(started.reason);
   await both.stop(operation);

@@ -218,7 +218,7 @@ describe('the log', () => {
     await agent.start(operation);
     // Of what is written in the very moment of the move, a line may be lost.
     await until('all is written', () => size(log) === lines.length);
-    const end = keepLogsSmall({ ...ports, log: SILENT }, operation.runFolder);
+    const end = keepLogsSmall({ ...ports, log: SILENT }, operation.runDirectory);
     await until('the lines are moved', () => size(`${log}.1`) > 0 && size(log) < MEGABYTE);
     writeFileSync(bed.path('more'), '');
     await until('it goes on', () => bed.lines(log).at(-1) === 'last');

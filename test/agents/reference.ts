@@ -1,7 +1,7 @@
 /** The tables of docs/agents.md, as the agents describe themselves. */
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
-import { TABLES } from '#src/agents/existing-types.ts';
 import type { MappedAttribute } from '#src/agents/mapped/mapped-type.ts';
+import { TABLES } from '#src/agents/rgmanager-types.ts';
 
 /** Heading and rows of the table of one type, without line ends. */
 export function referenceOf(agent: Agent): readonly string[] {

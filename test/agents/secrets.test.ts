@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
-import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Clock, type Command, type CommandOutcome, HostError, type Log } from '#src/host/ports.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -42,7 +42,7 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
     service: 'service:web',
     nodeName: 'node1',
     clusterName: 'lab',
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     ports: {
       clock: hastyClock(),
       commands: {
@@ -62,7 +62,7 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
         rotate: refused,
         remove: async () => {},
         list: async () => [],
-        makeFolder: async () => {},
+        makeDirectory: async () => {},
         stat: async () => undefined,
       },
     },
@@ -96,7 +96,7 @@ test.each(agents.types)('%s', async (type) => {
   const find = (registry: typeof agents) => registry.find(type) ?? expect.fail('no agent');
   for (const [agent, hidden] of [
     [find(agents), false],
-    [find(discreetAgents(agents, createRedactor())), true],
+    [find(redactingAgents(agents, createRedactor())), true],
   ] as const) {
     told.length = 0;
     const asked = operation(type, attributes, log);
@@ -122,6 +122,6 @@ test('not even when an agent breaks down', async () => {
   const start = () => Promise.reject(new HostError('EIO', 'cannot read planted-b'));
   const broken = { types: ['ocf'], find: () => ({ ...agent, start }) };
   const asked = operation('ocf', { passwd: 'planted-b' }, SILENT);
-  const words = discreetAgents(broken, createRedactor()).find('ocf')?.start(asked);
+  const words = redactingAgents(broken, createRedactor()).find('ocf')?.start(asked);
   await expect(words).rejects.toThrow(/^cannot read \*\*\*$/);
 });

@@ -34,7 +34,7 @@ export async function makeSystemdBed(): Promise<SystemdBed> {
         read: (path) => files.read(root + path),
         list: (path) => files.list(root + path),
         stat: (path) => files.stat(root + path),
-        makeFolder: (path, mode) => files.makeFolder(root + path, mode),
+        makeDirectory: (path, mode) => files.makeDirectory(root + path, mode),
         writeDurably: (path, data, mode) => files.writeDurably(root + path, data, mode),
         remove: (path) => files.remove(root + path),
       },

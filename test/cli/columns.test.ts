@@ -1,7 +1,7 @@
 /** Tables and wrapped text: what lines up, what breaks where. */
 import { expect, test } from 'vitest';
 import { getopt } from '#src/apps/cli/getopt.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import { columns, wrap } from '#src/views/columns.ts';
 
 test('columns are as wide as their content, the last one hangs', () => {

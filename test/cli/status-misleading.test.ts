@@ -1,8 +1,8 @@
 /** What stands beside a cause in `picket status` must not lead away from it. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { wayBack } from '#src/conditions/remedies.ts';
-import { whyAway } from '#src/views/status/nodes.ts';
+import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import { offlineReason } from '#src/views/status/nodes.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { TONES } from '#src/views/web/tones.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
@@ -65,7 +65,7 @@ test('a service that does not stay up is not simply started', () => {
 test.each([true, false])(
   'how a node comes back is not told again, in part, beside it (it boots: %s)',
   (boots) => {
-    const { text: back, steps } = wayBack('node2', boots);
-    expect(whyAway(node(2, { why: `it went; ${back}`, steps }))).toBe('it went');
+    const { text: back, steps } = rejoinAdvice('node2', boots);
+    expect(offlineReason(node(2, { why: `it went; ${back}`, steps }))).toBe('it went');
   },
 );

@@ -90,7 +90,7 @@ describe('a node whose `systemctl stop` has to wait', () => {
       ],
     });
     await asked(world, world.host(2).daemon?.service({ verb: 'freeze', service: 'held' }));
-    const left = world.host(1).leaveAtLast();
+    const left = world.host(1).leaveWhenPossible();
     await world.until('it has been refused', () => statusOf(world, 1).waits.length > 0);
     await world.run(20_000);
     return { world, left };

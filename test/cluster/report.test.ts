@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import type { GatherReport, ReportAnswer } from '#src/api/types/report.ts';
 import {
-  createReportDesk,
+  createReportExchange,
   PIECE_BYTES,
-  type ReportDesk,
-  type ReportDeskDeps,
-} from '#src/cluster/report/desk.ts';
+  type ReportExchange,
+  type ReportExchangeDeps,
+} from '#src/cluster/report/exchange.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 
 const SPAN = { from: 1, to: 2 };
@@ -16,7 +16,7 @@ const NODES = [
 ];
 
 interface Bench {
-  readonly desk: ReportDesk;
+  readonly desk: ReportExchange;
   /** Lets a minute pass. */
   wait(): void;
 }
@@ -28,13 +28,13 @@ function bench(
 ): Bench {
   const clock = handClock();
   const view = { members: members.map((id) => ({ id })) };
-  const desk = createReportDesk({
+  const desk = createReportExchange({
     node: { self: NODES[0], ...(gather && { gatherReport: gather }) },
     config: () => ({ nodes: NODES }),
     membership: () => ({ agreement: { activeView: view } }),
     rpc: () => ({ ask: (_to: unknown, _question: unknown, argument: object) => ask(argument) }),
     clock,
-  } as unknown as ReportDeskDeps);
+  } as unknown as ReportExchangeDeps);
   return { desk, wait: () => clock.advance(60_000) };
 }
 

@@ -1,7 +1,7 @@
 /** The demo's story as a newcomer reads it: aligned, in order of time, each thing once, each line in the act it belongs to. */
 
 import { expect, test } from 'vitest';
-import { type Storyteller, storyteller } from '#src/apps/cli/demo/storyteller.ts';
+import { createDemoPrinter, type DemoPrinter } from '#src/apps/cli/demo/printer.ts';
 import type { Palette } from '#src/views/columns.ts';
 import { type HandClock, handClock } from '#test/host/hand-clock.ts';
 
@@ -11,7 +11,7 @@ const ACT = { title: '1. Something happens', explanation: 'Times count from here
 
 interface Telling {
   readonly clock: HandClock;
-  readonly teller: Storyteller;
+  readonly teller: DemoPrinter;
   readonly printed: readonly string[];
   /** `by` tells that `name` happened `at` ms after the beginning. */
   tell(by: string, at: number, name: string, message: string): void;
@@ -23,7 +23,7 @@ function telling(width = Number.POSITIVE_INFINITY): Telling {
   const begin = clock.wall();
   const printed: string[] = [];
   const print = (line: string): void => void printed.push(...line.split('\n'));
-  const teller = storyteller({ clock, print, paint: PLAIN, width, nodes: ['node1', 'node2'] });
+  const teller = createDemoPrinter({ clock, print, paint: PLAIN, width, nodes: ['node1', 'node2'] });
   let sequence = 0;
   return {
     clock,

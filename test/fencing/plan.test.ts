@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { planMethod } from '#src/fencing/plan.ts';
 import { device, method } from '#test/fencing/support/world.ts';
 
@@ -20,7 +20,7 @@ function abilities(agent: string): AgentMetadata | undefined {
 
 const line = (name: string, action: string, agent = 'fence_apc') => device({ name, action, agent });
 
-function plan(of: FenceMethod, wish: FenceWish) {
+function plan(of: FenceMethod, wish: RequestedFenceAction) {
   const planned = planMethod(of, wish, abilities);
   if (planned.kind === 'unusable') return { unusable: planned.device };
   return {
@@ -34,7 +34,7 @@ function plan(of: FenceMethod, wish: FenceWish) {
 const one = (action: string, agent = 'fence_ipmilan') => method('m', line('a', action, agent));
 const dual = method('pdu', line('a', 'off'), line('b', 'off'), line('a', 'on'), line('b', 'on'));
 
-test.each<[string, FenceMethod, FenceWish, object]>([
+test.each<[string, FenceMethod, RequestedFenceAction, object]>([
   ['a reboot is off, verified, then on', one('reboot'), 'configured', { off: ['off a'], on: ['a'] }],
   ['a line without action is a reboot', one(''), 'configured', { off: ['off a'], on: ['a'] }],
   ['a line that says off stays off', one('off'), 'configured', { off: ['off a'], on: [] }],

@@ -5,7 +5,7 @@ import {
   type Place,
   safeDelays,
   turnOf,
-  untilOthersTurnIsOver,
+  untilPeerTurnEnds,
   untilTurn,
 } from '#src/fencing/race.ts';
 
@@ -93,7 +93,7 @@ test.each<[string, Partial<Pace>, number, number]>([
   ['not at all after it', {}, 7_000, 0],
   ['not at all where the file gives the other no later turn', { configured: 0 }, 100, 0],
 ])('after a first shot that failed, a node waits %s', (_, pace, elapsed, wait) => {
-  expect(untilOthersTurnIsOver({ ...PACE, ...pace }, elapsed)).toBe(wait);
+  expect(untilPeerTurnEnds({ ...PACE, ...pace }, elapsed)).toBe(wait);
 });
 
 /** When that node's shot leaves, counted from the loss as the first one notices it. */

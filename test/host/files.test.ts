@@ -18,7 +18,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('writing durably', () => {
   it('replaces the content and leaves nothing else in the folder', async () => {
-    await files.makeFolder(join(folder, 'a/b'), 0o700);
+    await files.makeDirectory(join(folder, 'a/b'), 0o700);
     const path = join(folder, 'a/b/ledger');
     await files.writeDurably(path, bytes('old'));
     await files.writeDurably(path, bytes('new'));

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { answeringFiles } from '#src/host/answering-files.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { errorCode } from '#src/host/host-error.ts';
+import { probedFiles } from '#src/host/probed-files.ts';
 
 /** When the server ends, all access fails: a test that was held up goes on, and fails. */
 const SERVER = `exec 3<>/dev/fuse
@@ -63,14 +63,14 @@ it('a program that is to work there holds nobody up', async () => {
 it('a pipe that is named by mistake is refused at once, and nobody opens it', async () => {
   const pipe = `${folder}.pipe`;
   execFileSync('mkfifo', [pipe]);
-  const reading = answeringFiles(createFiles(), createCommands()).read(pipe);
+  const reading = probedFiles(createFiles(), createCommands()).read(pipe);
   await expect(reading)
     .rejects.toThrow('it is a named pipe, no file')
     .finally(() => rmSync(pipe));
 });
 
 it('a file on it is not touched by the daemon itself', async () => {
-  const files = answeringFiles(createFiles(), createCommands(), 300);
+  const files = probedFiles(createFiles(), createCommands(), 300);
   const looks = Array.from({ length: 8 }, () => files.stat(join(folder, 'app')).catch(errorCode));
   expect(await Promise.all([...looks, files.read(join(folder, 'app')).catch(errorCode)])).toEqual(
     Array.from({ length: 9 }, () => 'ETIMEDOUT'),

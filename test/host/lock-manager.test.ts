@@ -78,7 +78,7 @@ describe('the program that holds the lockspaces', () => {
 
 it('a check for dlm_controld that times out is not taken for its absence', async () => {
   const commands = { run: async () => ({ kind: 'timed-out' }) } as unknown as Commands;
-  await expect(createLockManager(commands).isLedByOthers()).rejects.toThrow('cannot determine');
+  await expect(createLockManager(commands).isDlmControldInUse()).rejects.toThrow('cannot determine');
 });
 
 describe('an address', () => {

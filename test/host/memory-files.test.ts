@@ -51,7 +51,7 @@ test('errors have their words, and a named pipe is not opened', async () => {
 });
 
 test('links are followed, folders made and long logs moved', async () => {
-  await files.makeFolder(`${folder}/a/b`);
+  await files.makeDirectory(`${folder}/a/b`);
   writeFileSync(`${folder}/a/b/log`, 'one\ntwo\n');
   symlinkSync(`${folder}/a/b/log`, `${folder}/link`);
   expect(await files.stat(`${folder}/link`)).toMatchObject({ kind: 'file', size: 8 });

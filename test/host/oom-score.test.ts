@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createUnsheltered } from '#src/host/spawn.ts';
+import { createOomUnprotected } from '#src/host/spawn.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'picket-oom-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -16,7 +16,7 @@ function score(value: string): { readonly file: string; readonly read: () => str
 
 test('a spared daemon forks with the normal score and is spared again afterwards, also when the fork throws', () => {
   const { file, read } = score('-1000\n');
-  const unsheltered = createUnsheltered(file);
+  const unsheltered = createOomUnprotected(file);
   expect(unsheltered(read)).toBe('0\n');
   expect(read()).toBe('-1000\n');
   const failing = (): never => {
@@ -29,11 +29,11 @@ test('a spared daemon forks with the normal score and is spared again afterwards
 test('a score that spares nobody stays as it is', () => {
   for (const value of ['0\n', '300\n', 'no number']) {
     const { file, read } = score(value);
-    expect(createUnsheltered(file)(read)).toBe(value);
+    expect(createOomUnprotected(file)(read)).toBe(value);
     expect(read()).toBe(value);
   }
 });
 
 test('where there is no score, the fork happens all the same', () => {
-  expect(createUnsheltered('/nowhere/oom_score_adj')(() => 'forked')).toBe('forked');
+  expect(createOomUnprotected('/nowhere/oom_score_adj')(() => 'forked')).toBe('forked');
 });

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import type { FenceTestResult } from '#src/api/types/commands.ts';
 import { BMC_VIEWER } from '#test/lab/bmc.ts';
-import { dmiFolder } from '#test/lab/picket.ts';
+import { dmiDirectory } from '#test/lab/picket.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 const story = freshHosts();
@@ -15,8 +15,8 @@ const uuid = (index: number): string => `a1234567-89ab-cdef-a123-45678900000${in
 /** What the firmware of the machines says: that they are the ones with the BMCs of these indexes. */
 async function machines({ lab }: Hosts, ...indexes: readonly number[]): Promise<void> {
   for (const [at, node] of lab.nodes.entries()) {
-    await mkdir(dmiFolder(lab, node), { recursive: true });
-    await writeFile(`${dmiFolder(lab, node)}/product_uuid`, `${uuid(indexes[at] ?? 0)}\n`);
+    await mkdir(dmiDirectory(lab, node), { recursive: true });
+    await writeFile(`${dmiDirectory(lab, node)}/product_uuid`, `${uuid(indexes[at] ?? 0)}\n`);
   }
 }
 

@@ -58,7 +58,7 @@ export async function makeGuestBed(): Promise<GuestBed> {
         service: `vm:${guest}`,
         nodeName: node,
         clusterName: 'lab',
-        runFolder: '/run/picket',
+        runDirectory: '/run/picket',
         ports: { clock: createClock(), commands: commandsIn(root), files: filesIn(root) },
         log: SILENT,
         timeout: 60_000,

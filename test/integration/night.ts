@@ -8,7 +8,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
-import { whyAway } from '#src/views/status/nodes.ts';
+import { offlineReason } from '#src/views/status/nodes.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
@@ -246,7 +246,7 @@ function told(document: StatusDocument | undefined): readonly Told[] {
     })),
     ...nodes.map((node) => ({
       text: `${node.name} ${node.standing}: ${node.why}`,
-      cause: whyAway(node),
+      cause: offlineReason(node),
       since: node.since,
       steps: node.steps ?? [],
     })),

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { failuresOf } from '#src/sim/whatif/failures.ts';
-import { readPlayable, whatIf } from '#src/sim/whatif/question.ts';
+import { loadSimulatedConfig, whatIf } from '#src/sim/whatif/question.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { clusterFile } from '#test/lab/picket.ts';
 import { thorough } from '#test/thorough.ts';
@@ -83,7 +83,7 @@ test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
     const today = await hosts.status('n1');
     const question = { text: await readFile(clusterFile(hosts.lab), 'utf8'), file: 'cluster.xml' };
     const placed = new Map(today.services.map(({ id, owner }) => [id, owner ?? '']));
-    expect(failuresOf(readPlayable(question), placed).map((failure) => failure.events)).toContainEqual(
+    expect(failuresOf(loadSimulatedConfig(question), placed).map((failure) => failure.events)).toContainEqual(
       events,
     );
     const foretold = await whatIf({ ...question, today, bootTime: '1s' }, events);

@@ -92,7 +92,7 @@ export function failoverDomain(name: string, nodes: readonly string[]): string {
 
 /** The command that runs the daemon of that node, for the shell. `home`: the installation; `config`: a cluster.xml of its own. */
 export function picketd(lab: Lab, node: string, home = PICKET_HOME, config = clusterFile(lab)): string {
-  return `${AS_UNIT.join(' ')} ${home}/bin/picketd --config ${config} --node ${node} --state ${lab.disk(node)} --run /run/picket --boot-id-file ${lab.bootIdFile(node)} --dmi ${dmiFolder(lab, node)}`;
+  return `${AS_UNIT.join(' ')} ${home}/bin/picketd --config ${config} --node ${node} --state ${lab.disk(node)} --run /run/picket --boot-id-file ${lab.bootIdFile(node)} --dmi ${dmiDirectory(lab, node)}`;
 }
 
 /**
@@ -118,7 +118,7 @@ export async function lastOutput(lab: Lab, each = 8_000): Promise<string> {
 }
 
 /** What the node's firmware says of the machine; empty unless a test writes it. */
-export const dmiFolder = (lab: Lab, node: string): string => `${lab.disk(node)}/dmi`;
+export const dmiDirectory = (lab: Lab, node: string): string => `${lab.disk(node)}/dmi`;
 
 const keyFile = (lab: Lab): string => `${lab.shared}/authkey`;
 /** For all nodes. */

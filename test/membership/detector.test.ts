@@ -124,7 +124,10 @@ describe('a peer', () => {
   test('that says it has left is neither up nor dead', () => {
     const made = detector();
     hear(made, 10_000);
-    expect(hear(made, 10_500, { state: 'left' })).toMatchObject({ change: { to: 'left' }, saysAgain: true });
+    expect(hear(made, 10_500, { state: 'left' })).toMatchObject({
+      change: { to: 'left' },
+      announcementChanged: true,
+    });
     expect(stateAt(made, 60_000)).toBe('left');
     expect(made.nextCheck()).toBeUndefined();
   });
@@ -132,8 +135,8 @@ describe('a peer', () => {
   test('says again when it begins to leave, once', () => {
     const made = detector();
     hear(made, 10_000);
-    expect(hear(made, 10_500, { state: 'leaving' }).saysAgain).toBe(true);
-    expect(hear(made, 11_000, { state: 'leaving' }).saysAgain).toBe(false);
+    expect(hear(made, 10_500, { state: 'leaving' }).announcementChanged).toBe(true);
+    expect(hear(made, 11_000, { state: 'leaving' }).announcementChanged).toBe(false);
   });
 });
 

@@ -1,6 +1,6 @@
 /** What a node must not forget is on its disk, or the node knows that it is not. */
 import { describe, expect, test } from 'vitest';
-import { createDurableFolder } from '#src/membership/durable-folder.ts';
+import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import {
   createLedgerStore,
@@ -24,7 +24,7 @@ const STATE: DurableState = {
 };
 
 function storeOn(disk: TestDisk) {
-  const folder = createDurableFolder(disk.files, FOLDER, SILENT);
+  const folder = createDurableDirectory(disk.files, FOLDER, SILENT);
   return { folder, store: createLedgerStore(disk.files, folder, SILENT) };
 }
 
@@ -112,25 +112,25 @@ describe('a full disk', () => {
   test('gives up the ballast, so that the ledger can still be written', async () => {
     const disk = testDisk();
     const { folder, store } = storeOn(disk);
-    expect(await disk.done(folder.layBallast())).toBe(true);
+    expect(await disk.done(folder.createBallast())).toBe(true);
     disk.disk.fill();
     await disk.done(store.save(STATE));
     expect((await store.load()).state).toEqual(STATE);
-    expect(await disk.done(folder.layBallast())).toBe(false);
+    expect(await disk.done(folder.createBallast())).toBe(false);
     disk.disk.room = Infinity;
-    expect(await disk.done(folder.layBallast())).toBe(true);
+    expect(await disk.done(folder.createBallast())).toBe(true);
   });
 
   test('whose ballast somebody has deleted gets another one when there is room', async () => {
     const disk = testDisk();
     const { folder, store } = storeOn(disk);
-    await disk.done(folder.layBallast());
+    await disk.done(folder.createBallast());
     await disk.done(disk.files.remove(`${FOLDER}/ballast`));
     disk.disk.fill();
     await expect(disk.done(store.save(STATE))).rejects.toMatchObject({ code: 'ENOSPC' });
     expect(folder.full).toBe(true);
     disk.disk.room = Infinity;
-    expect(await disk.done(folder.layBallast())).toBe(true);
+    expect(await disk.done(folder.createBallast())).toBe(true);
     expect(folder.full).toBe(false);
   });
 
@@ -146,8 +146,8 @@ describe('a full disk', () => {
   test('is told once, not at each try', async () => {
     const disk = testDisk();
     const log = readableLog();
-    const folder = createDurableFolder(disk.files, FOLDER, log);
-    await disk.done(folder.layBallast());
+    const folder = createDurableDirectory(disk.files, FOLDER, log);
+    await disk.done(folder.createBallast());
     const write = (bytes: number) => disk.done(folder.write('ledger', new Uint8Array(bytes)));
     disk.disk.fill();
     await write(1_000);

@@ -1,28 +1,28 @@
-/** What the model checker is asked: which model, which bounds, which switch, and what has to come of it. Data only; for run.ts. */
+/** The checks that run.ts runs, each with its model, bounds, switches and expected result. */
 
 export interface Check {
   readonly name: string;
-  /** picket.pml: what must never happen (S1, S3); rest.pml: that it comes to rest in one view (L1). */
+  /** picket.pml checks safety (S1, S3), and rest.pml checks convergence on one view (L1). */
   readonly model: 'picket.pml' | 'rest.pml';
   /** -D options of the model. */
   readonly options: readonly string[];
-  /** `exact`: every state is kept whole; `bits`: one bit each, so some may be passed over. */
+  /** `exact` stores every state. `bits` stores one bit per state, so it may skip some. */
   readonly search: 'exact' | 'bits';
-  /** Longest run. */
+  /** The time limit. */
   readonly seconds: number;
-  readonly expect: /** No violation, and the search comes to its end. */
+  readonly expect: /** The search completes without a violation. */
     | 'safe'
-    /** No violation in the time there is: no proof. */
+    /** No violation within the time limit, which is not a proof. */
     | 'safe so far'
     | 'violation'
-    /** A measure behind which another one stands: none is found, and the search comes to its end. */
+    /** Another measure compensates for the disabled one, so the search completes without a violation. */
     | 'second line';
   readonly quick: boolean;
 }
 
 type Bounds = Readonly<Record<string, number>>;
 
-/** Two nodes. Cables are cut only where it is said: a message that never arrives is among the steps anyhow. */
+/** Two nodes. Links are cut only where a check says so, because the model already includes lost messages. */
 const TWO: Bounds = { EMAX: 3, CUTS: 0, STOPS: 0 };
 const THREE: Bounds = { N: 3, EMAX: 4, CUTS: 0, STOPS: 0, STARTS: 2, LIVES: 2 };
 const REST: Bounds = { LOSSES: 1, CRASHES: 1 };
@@ -33,7 +33,7 @@ function options(bounds: Bounds, switches = ''): readonly string[] {
   );
 }
 
-/** Views in the order in which they are proposed: the proposer, and the members as bits. */
+/** Encodes a sequence of proposed views. Each is the proposer's digit followed by the members as a bit mask. */
 function script(views: string): Bounds {
   const list = views.split(' ').map(Number);
   const slots = Array.from({ length: 8 }, (_, at) => [`VIEW${at + 1}`, list[at] ?? 99] as const);
@@ -69,7 +69,7 @@ function three(views: string, bounds: Bounds, what = '', switches = ''): Check {
 function rest(name: string, bounds: Bounds): Check {
   const all = { ...REST, ...bounds };
   return {
-    name: `3 nodes come to rest, ${name}`,
+    name: `3 nodes converge, ${name}`,
     model: 'rest.pml',
     options: options(all),
     search: 'exact',
@@ -93,29 +93,32 @@ function broken(switches: string, bounds: Bounds = {}, quick = false): Check {
   };
 }
 
-function restless(switches: string): Check {
+function diverges(switches: string): Check {
   return {
     ...rest(switches, {}),
-    name: `${switches} (3 nodes come to rest)`,
+    name: `${switches} (3 nodes converge)`,
     options: options(REST, switches),
     expect: 'violation',
     quick: true,
   };
 }
 
-function secondLine(switches: string, bounds: Bounds = {}): Check {
+function redundant(switches: string, bounds: Bounds = {}): Check {
   return { ...broken(switches, bounds), search: 'exact', expect: 'second line' };
 }
 
-/** Node 0 was lost; 2, alone, is told that it is down; 0 boots and joins 1; then 1, alone for a while, meets 2. */
+/** Node 0 is lost and confirmed down on the isolated node 2. Node 0 boots and joins 1. Later, 1 alone meets 2. */
 const STALE_PROOF: Bounds = { ...script('26 24 13 12 16'), CRASHES: 0, VOUCHES: 1, WORDS: 1 };
-/** Node 1 is fenced and boots alone; 2 is down, and 1 is told so; 2 boots, meets 0 and gets the service; 0 starts again and meets 1. */
-const WORD: Bounds = { ...script('5 5 13'), CRASHES: 2, VOUCHES: 1 };
-/** 1 announces that it leaves, and stays; 2 comes back and goes on with 0. */
-const GOOD_BYE: Bounds = { ...script('3 5'), CRASHES: 1, LEAVES: 1 };
-/** After that, 0 loses its ledger and meets 1, who knows of nothing. The witness's vote goes and comes. */
+/**
+ * Node 1 is fenced and boots alone, and 2 is confirmed down there. Node 2 boots, meets 0 and starts the service.
+ * Node 0 restarts and meets 1.
+ */
+const EARLY_CONFIRMATION: Bounds = { ...script('5 5 13'), CRASHES: 2, VOUCHES: 1 };
+/** Node 1 announces its departure but stays. Node 2 returns and continues with 0. */
+const WITHDRAWN_LEAVE: Bounds = { ...script('3 5'), CRASHES: 1, LEAVES: 1 };
+/** After that, node 0 loses its ledger and meets 1, which is out of date. The witness's vote is lost and regained. */
 const BLANK: Bounds = { ...script('13 13'), TOOK_BACK: 1, CRASHES: 1, BLANKS: 1, WITNESS: 2 };
-/** 0 and 2 do not hear each other, and both would have 1. */
+/** Nodes 0 and 2 lose contact, and each can form a view with 1. */
 const DUEL: Bounds = { ...script('3 26'), DUEL: 1, CRASHES: 0, LATE: 1 };
 
 export const CHECKS: readonly Check[] = [
@@ -123,20 +126,20 @@ export const CHECKS: readonly Check[] = [
   two('3 epochs, 1 crash, 1 cut, 1 stop', { CUTS: 1, STOPS: 1 }),
   two('3 epochs, 2 crashes', { CRASHES: 2, LIVES: 4 }),
   two('4 epochs, 1 crash', { EMAX: 4, LIVES: 4 }),
-  two('2 epochs, 1 crash, 1 cut, 1 stop, shots that land late', { EMAX: 2, CUTS: 1, STOPS: 1, LATE: 1 }),
-  two('3 epochs, 1 crash, 1 cut, an operator who confirms it', { CUTS: 1, VOUCHES: 1 }),
-  two('3 epochs, 1 crash, a node that leaves, or stays after all', { LEAVES: 1 }),
+  two('2 epochs, 1 crash, 1 cut, 1 stop, late power-offs', { EMAX: 2, CUTS: 1, STOPS: 1, LATE: 1 }),
+  two('3 epochs, 1 crash, 1 cut, an operator confirmation', { CUTS: 1, VOUCHES: 1 }),
+  two('3 epochs, 1 crash, a node that leaves, or cancels its departure', { LEAVES: 1 }),
   three('16 13 27', { CRASHES: 1 }),
   three('27 13 26', { CRASHES: 1 }),
   three('13 26 17', { CRASHES: 1 }),
   three('16 7 26 16', { CRASHES: 1 }),
   three('16 1 26', { CRASHES: 0 }),
   three('26 24 13 12 16', STALE_PROOF),
-  three('5 5 13', WORD, ", an operator's word before the first view"),
-  three('3 5', GOOD_BYE, ', a node that leaves, or stays after all'),
-  three('13 13', BLANK, ', a ledger that is lost after a leave announcement that was taken back'),
-  three('16 13', { CRASHES: 1, LATE: 1 }, ', shots that land and words that arrive late'),
-  three('3 26', DUEL, ', nobody shoots back (L2)'),
+  three('5 5 13', EARLY_CONFIRMATION, ', an operator confirmation before the first view'),
+  three('3 5', WITHDRAWN_LEAVE, ', a node that leaves, or cancels its departure'),
+  three('13 13', BLANK, ', a lost ledger after a withdrawn leave announcement'),
+  three('16 13', { CRASHES: 1, LATE: 1 }, ', late power-offs and activations'),
+  three('3 26', DUEL, ', no mutual fencing (L2)'),
   rest('a message is lost, a daemon restarts', {}),
   rest('two messages are lost, a daemon restarts', { LOSSES: 2 }),
   rest('a message is lost, two daemons restart', { CRASHES: 2 }),
@@ -164,24 +167,24 @@ export const CHECKS: readonly Check[] = [
   broken('PLACE_ON_LEFT', { LEAVES: 1 }),
   broken('NO_QUORUM', { ...script('16 1 26'), CRASHES: 0 }),
   broken('STAMPS_ONLY', STALE_PROOF),
-  broken('WORD_STANDS', WORD),
-  broken('OLD_STAMP', GOOD_BYE),
+  broken('WORD_STANDS', EARLY_CONFIRMATION),
+  broken('OLD_STAMP', WITHDRAWN_LEAVE),
   broken('TRUST_BLANK', BLANK),
   broken('BLANK_SPENT', BLANK),
   broken('FOLLOW_TARGET', DUEL),
-  restless('NO_REMINDER'),
-  restless('REMIND_ONLY'),
+  diverges('NO_REMINDER'),
+  diverges('REMIND_ONLY'),
   broken('HALF INSTALL_SOME NO_ALL_ACK', { CUTS: 1 }),
   broken('HALF INSTALL_SOME TRUST_OLD', { CUTS: 1 }),
-  secondLine('HALF'),
-  secondLine('HALF_JOINS'),
-  secondLine('INSTALL_SOME'),
-  secondLine('NO_ALL_ACK'),
-  secondLine('NO_PERSIST'),
-  secondLine('ANY_INCARNATION'),
-  secondLine('PROOF_OF_ANY'),
-  secondLine('NO_DOUBTS'),
-  secondLine('NO_WAIT'),
-  secondLine('SAME_EPOCH'),
-  secondLine('POOR_START', BLANK),
+  redundant('HALF'),
+  redundant('HALF_JOINS'),
+  redundant('INSTALL_SOME'),
+  redundant('NO_ALL_ACK'),
+  redundant('NO_PERSIST'),
+  redundant('ANY_INCARNATION'),
+  redundant('PROOF_OF_ANY'),
+  redundant('NO_DOUBTS'),
+  redundant('NO_WAIT'),
+  redundant('SAME_EPOCH'),
+  redundant('POOR_START', BLANK),
 ];

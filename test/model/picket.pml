@@ -1,73 +1,73 @@
 /*
- * Picket's views, ledger, fences, starts, leaving and start-up for one service on N nodes, for the model checker Spin.
+ * Spin model of Picket's views, ledger, fencing, service starts, departures and start-up, for one service on N nodes.
  *
- * The world (power, daemons, the service, links, shots in the air) is kept apart from what the nodes believe. Detectors
- * and timers are left out: a node may propose any set of nodes that it can talk to, at any time. A message arrives at
- * once or never, except a start order, which may be under way or in a queue (and with LATE an `activate`, which may be
- * under way). Storing and answering are one step. That nobody is forgotten (L1) is asked in rest.pml.
+ * The real state (power, daemons, the service, links, pending power-off commands) is separate from the nodes' records.
+ * Failure detectors and timers are omitted, so a node may propose any set of reachable nodes at any time. A message
+ * arrives immediately or never, except that a start command may be in transit or queued, and with LATE an `activate` may
+ * be in transit. Storing and replying are one step. Convergence (L1) is checked in rest.pml.
  *
- * | here               | stands for                                                                               |
- * | ------------------ | ---------------------------------------------------------------------------------------- |
- * | PROPOSE            | membership/proposer.ts propose, proposal-policy.ts; agreement.ts propose and #promise|
- * | PROPOSE_ALONE      | the same with promise and view in one write                                              |
- * | MAY_FORM           | membership/start-up.ts decideStartUp                                                     |
- * | ELIGIBLE           | membership/admission.ts hasLeft, proposing.ts objection                                  |
- * | BARRED             | cluster/fencing/being-fenced.ts isBeingFenced, node.ts #barred                             |
- * | ACCEPT             | agreement.ts #accept; cluster/services/order-executor.ts report: queued orders are dropped  |
- * | merge              | agreement.ts propose, after the last Accept: the merge and the proposer's own #install   |
- * | MAKES_START_UP     | cluster/ledger/merge-view.ts mergeView: the proposer starts up, or a member has no ledger       |
- * | MAY_NOT_FORM       | cluster/quorum/controller.ts merged                                                      |
- * | take_records       | membership/ledger.ts mergeLedgers                                                        |
- * | merge_service      | cluster/ledger/merge-view.ts applyReports, findDoubts; resources/rules/service-machine.ts `reported`  |
- * | merge_nodes        | merge-view.ts nodeChanges, membership/lost.ts findLost: who is lost, and so to be fenced |
- * | INSTALL            | agreement.ts #acceptInstall; with the last one the proposer's #activate                  |
- * | ACTIVATE, HEAR     | agreement.ts #acceptActivate: until then the holder of an Install is passive; the word   |
- * |                    | may be said as often as one likes while the view is active: membership/view-reminder.ts  |
- * | view_ends          | agreement.ts abandonView; cluster/node.ts #viewEnded; cluster/fencing/controller.ts stop         |
- * | STORE              | agreement.ts #acceptReplicate and #apply; replicator.ts: in force with the last one      |
- * | START, STOP ...    | cluster/services/controller.ts; coordinator.ts startsBlocked; service-machine.ts                |
- * | SETTLE             | cluster/services/controller.ts settleDoubt                                                      |
- * | OBEY               | order-executor.ts perform, agreement.ts obeys; resources/node/local-services.ts start       |
- * | SHOOT, FENCED      | cluster/fencing/controller.ts, fencing/fencer.ts; to look first (lookFirst) is to be FENCED without SHOOT |
- * | CONFIRM            | cluster/fencing/controller.ts confirmDown                                                        |
- * | VOUCH, VOUCHED     | cluster/commands/node-commands.ts confirmAtStartUp, seen; what the word is worth in a merge       |
- * | forget             | membership/ledger-store.ts load: the file is missing or corrupt                          |
- * | LEAVE, STAY, LEFT  | cluster/departure.ts, coordinator.ts recordLeft                                          |
- * | daemon_begins      | agents of the old daemon end before the new one looks: resources/node/orphans.ts         |
+ * | model step        | implementation |
+ * | ----------------- | --- |
+ * | PROPOSE           | membership/proposer.ts propose, proposal-policy.ts; agreement.ts propose and #promise |
+ * | PROPOSE_ALONE     | the same with promise and view in one write |
+ * | MAY_FORM          | membership/start-up.ts decideStartUp |
+ * | ELIGIBLE          | membership/admission.ts hasLeft, proposing.ts objection |
+ * | BARRED            | cluster/fencing/being-fenced.ts isBeingFenced, node.ts #barred |
+ * | ACCEPT            | agreement.ts #accept; cluster/services/order-executor.ts report: queued commands are dropped |
+ * | merge             | agreement.ts propose, after the last Accept: the merge and the proposer's own #install |
+ * | MAKES_START_UP    | cluster/ledger/merge-view.ts mergeView: the proposer starts up, or a member has no ledger |
+ * | MAY_NOT_FORM      | cluster/quorum/controller.ts merged |
+ * | take_records      | membership/ledger.ts mergeLedgers |
+ * | merge_service     | cluster/ledger/merge-view.ts applyReports, findDoubts; resources/rules/service-machine.ts `reported` |
+ * | merge_nodes       | merge-view.ts nodeChanges, membership/lost.ts findLost: the lost nodes, which must be fenced |
+ * | INSTALL           | agreement.ts #acceptInstall; with the last one the proposer's #activate |
+ * | ACTIVATE, HEAR    | agreement.ts #acceptActivate: until then the holder of an Install is passive; `activate` |
+ * |                   | may be repeated while the view is active: membership/view-reminder.ts |
+ * | view_ends         | agreement.ts abandonView; cluster/node.ts #viewEnded; cluster/fencing/controller.ts stop |
+ * | STORE             | agreement.ts #acceptReplicate and #apply; replicator.ts: committed by the last one |
+ * | START, STOP ...   | cluster/services/controller.ts; coordinator.ts startsBlocked; service-machine.ts |
+ * | SETTLE            | cluster/services/controller.ts settleDoubt |
+ * | OBEY              | order-executor.ts perform, agreement.ts obeys; resources/node/local-services.ts start |
+ * | SHOOT, FENCED     | cluster/fencing/controller.ts, fencing/fencer.ts; a status check first (lookFirst) is FENCED without SHOOT |
+ * | CONFIRM           | cluster/fencing/controller.ts confirmDown |
+ * | VOUCH, VOUCHED    | cluster/commands/node-commands.ts confirmAtStartUp, seen; its validity in a merge |
+ * | forget            | membership/ledger-store.ts load: the file is missing or corrupt |
+ * | LEAVE, STAY, LEFT | cluster/departure.ts, coordinator.ts recordLeft |
+ * | daemon_begins     | agents of the old daemon exit before the new one probes: resources/node/orphans.ts |
  *
- * Each -D switch takes one safety measure away; README.md tells which, the bounds, and what is not modelled.
+ * Each -D switch disables one safety measure. README.md lists the switches, the bounds, and what is not modeled.
  */
 #ifndef N
 #define N 2
 #endif
 #ifndef EMAX
-#define EMAX 3   /* highest number of an epoch */
+#define EMAX 3   /* highest epoch number */
 #endif
 #ifndef CRASHES
-#define CRASHES 1   /* of daemons and hosts; those that are shot are not counted */
+#define CRASHES 1   /* daemon and host crashes, excluding fenced hosts */
 #endif
 #ifndef CUTS
-#define CUTS 1   /* of links */
+#define CUTS 1   /* link cuts */
 #endif
 #ifndef STOPS
-#define STOPS 1   /* of the service by the coordinator */
+#define STOPS 1   /* service stops by the coordinator */
 #endif
 #ifndef LEAVES
-#define LEAVES 0   /* nodes that are told to leave */
+#define LEAVES 0   /* nodes that are asked to leave */
 #endif
 #ifndef VOUCHES
-#define VOUCHES 0   /* words of an operator: that node is down */
+#define VOUCHES 0   /* operator confirmations that a node is down */
 #endif
 #ifndef BLANKS
-#define BLANKS 0   /* ledger files that are lost while the daemon is away; three nodes only */
+#define BLANKS 0   /* ledger files lost while the daemon is down; three nodes only */
 #endif
 #ifndef STARTS
 #define STARTS 9   /* decisions to start the service */
 #endif
 #ifndef WORDS
-#define WORDS 0   /* changes of the ledger about another service; three nodes only */
+#define WORDS 0   /* ledger changes for another service; three nodes only */
 #endif
-#ifdef CRASHES_ONLY   /* who is meant, where not just anybody crashes or leaves */
+#ifdef CRASHES_ONLY   /* restricts which nodes crash or leave */
 #define CRASHER(i) ((i)==CRASHES_ONLY)
 #else
 #define CRASHER(i) 1
@@ -78,8 +78,8 @@
 #define LEAVER(i) 1
 #endif
 #ifndef LATE
-#define LATE 0   /* 1: a shot may land, and an `activate` arrive, at any later time, also when that view is over for its
-                    coordinator; 0: at once or never */
+#define LATE 0   /* 1: a power-off or an `activate` may arrive at any later time, even after the view has ended on its
+                    coordinator; 0: immediately or never */
 #endif
 #ifndef LIVES
 #define LIVES 3   /* incarnations of a node */
@@ -91,11 +91,11 @@
 #define HAS(m,x) (((m)>>(x))&1)
 
 /*
- * An epoch is (number, proposer), as one number in that order. The proposer's incarnation is needed only when promises
- * can be forgotten, with a ledger that is lost too: else a proposer never uses a number twice.
+ * An epoch is (number, proposer), encoded as one number in that order. The proposer's incarnation matters only if promises
+ * and the ledger can both be lost. Otherwise a proposer never reuses a number.
  */
 #if N>2 && !defined(WITNESS)
-#define WITNESS 0   /* two of the three have quorum only with a witness's vote, which is lost or regained so many times; 0: no witness */
+#define WITNESS 0   /* how often the witness's vote, which two of three nodes need for quorum, is lost or regained; 0: no witness */
 #endif
 #ifdef SAME_EPOCH
 #define EPOCH(k,i) ((k)*N)
@@ -114,7 +114,7 @@
 #define MEMBER(j) (1<<((j)*LIVES+inc[j]))
 #define OF(j) (((1<<LIVES)-1)<<((j)*LIVES))
 #ifdef ANY_INCARNATION
-#define IN(s,j) (((s)&OF(j))!=0)   /* sessions lead to whoever is there */
+#define IN(s,j) (((s)&OF(j))!=0)   /* a session reaches whichever incarnation is running */
 #else
 #define IN(s,j) (((s)&MEMBER(j))!=0)
 #endif
@@ -131,11 +131,11 @@
 #define IS_NEVER 4   /* no record */
 #define IS_PROOF(i,j) (STANDING(i,j)==IS_FENCED || STANDING(i,j)==HAS_LEFT)
 
-/* The world. */
+/* The real state. */
 bool power[N]=1, daemon[N]=1;
 byte svc[N];        /* the service: 0 stopped, 1 an agent starts it, 2 running */
 byte inc[N];        /* incarnation */
-byte shot[N];       /* 1 + who sent the power-off that is on its way to the device; it may never come to pass */
+byte shot[N];       /* 1 + the sender of a pending power-off command, which may never take effect */
 byte cut;           /* links */
 byte crashes, cuts, stops, leaves, vouches;
 #if STARTS<9
@@ -153,14 +153,14 @@ byte words;
 byte blanks;
 #endif
 #if N>2 && WITNESS
-bool vote=1;        /* whoever asks the witness gets its vote */
+bool vote=1;        /* the witness grants its vote to any node that asks */
 byte votes;
 #endif
 
 /* On disk. */
 byte promised[N];
 bool stands[N];     /* the view of the promised epoch is stored */
-short known[N];     /* others: members of the view and of all that was promised since */
+short known[N];     /* other members of the view and of all proposals promised since */
 byte rec[N*N];
 byte owner[N], state[N];   /* state: 0 no owner, 1 starting or started, 2 to be stopped or checked, 3 error */
 #if N>2
@@ -181,35 +181,35 @@ short keptKnown[N];
 
 /* In the daemon. */
 bool joining[N], acts[N];   /* acts: its view is active */
-bool fresh[N];      /* an Install of this life waits for its view to become active */
-short members[N];   /* of the proposal in hand, or of the view that it coordinates */
-byte stored[N];     /* who has stored its Install */
-byte change[N], acks[N];   /* what is being replicated, and who has stored it */
+bool fresh[N];      /* an Install of this incarnation is waiting for its view to become active */
+short members[N];   /* of the pending proposal, or of the view that this node coordinates */
+byte stored[N];     /* the members that have stored its Install */
+byte change[N], acks[N];   /* the change being replicated, and the members that have stored it */
 byte doubts[N];
-bool stopDone[N];   /* the owner answered to the stop */
+bool stopDone[N];   /* the owner has replied to the stop */
 byte confirmed[N];    /* nodes that an operator confirmed when they were off */
 #if N>2 && VOUCHES>0
-short knew[N];      /* starts of those nodes that its own disk named then */
-short met[N];       /* starts of the others that it heard then */
+short knew[N];      /* incarnations of those nodes on its own disk at that time */
+short met[N];       /* incarnations of the other nodes that it was receiving at that time */
 #endif
 #if LATE
-bool told[N];       /* the word that the view it has stored is active is on its way to this node */
+bool told[N];       /* the `activate` for its stored view is in transit to this node */
 #endif
 #if N>2 && WITNESS
 bool poor[N];       /* the view that it coordinates was formed without quorum */
 #endif
 bool leaving[N];
-bool order[N];      /* a start order to this node is under way or queued */
+bool order[N];      /* a start command to this node is in transit or queued */
 #ifdef FENCE_UNBOUND
-byte wasOff[N];     /* read as off, in whatever view */
+byte wasOff[N];     /* confirmed off, in any view */
 #endif
 
 /* Scratch, zero between steps. */
 byte x, y, z, ids, runs, mays;
 short all;
-bool startUp;       /* old proofs about missing nodes do not count in the view that is being formed */
+bool startUp;       /* the view being formed ignores old proofs about missing nodes */
 #if N>2 && VOUCHES>0
-short named;        /* starts of nodes that the disks of the accepting name */
+short named;        /* incarnations recorded on the disks of the accepting nodes */
 bool othersBlank;
 #endif
 
@@ -263,7 +263,7 @@ byte script[9], turn;
 #endif
 #define TALK(i,j) (daemon[i] && daemon[j] && LINK(i,j))
 
-/* Whatever the node had in mind as proposer or coordinator is over, and no order of the view is obeyed any more. */
+/* The node drops its proposer and coordinator state, and accepts no more commands from the view. */
 inline view_ends(i1) {
   acts[i1]=0; fresh[i1]=0; members[i1]=0; stored[i1]=0; change[i1]=0; acks[i1]=0; doubts[i1]=0; stopDone[i1]=0;
 #ifndef ANY_EPOCH
@@ -299,11 +299,11 @@ inline daemon_ends(i2) {
 inline power_ends(i3) { daemon_ends(i3); power[i3]=0; svc[i3]=0; order[i3]=0 }
 inline daemon_begins(i4) { daemon[i4]=1; inc[i4]=inc[i4]+1; joining[i4]=1;
 #ifdef ANY_INCARNATION
-  acts[i4]=stands[i4];   /* goes on in the view that its disk has */
+  acts[i4]=stands[i4];   /* continues in the view stored on its disk */
 #endif
 }
 #if BLANKS>0
-/* The ledger file is lost, or corrupt: the next daemon knows nothing. */
+/* The ledger file is lost or corrupt, so the next daemon starts with no state. */
 inline forget(i5) {
   blank[i5]=1; promised[i5]=0; known[i5]=0; stands[i5]=0; owner[i5]=NONE; state[i5]=0; stamp[i5]=0; x=0;
   do
@@ -314,7 +314,7 @@ inline forget(i5) {
 #endif
 inline becomes_active(j3) { acts[j3]=1; joining[j3]=0; fresh[j3]=0 }
 
-/* What a member reports: bits of those that run the service, and of those that may. */
+/* The members' reports, as bit masks of the nodes that run the service and of those that may run it. */
 inline report(j1) {
   if
 #ifdef NO_REPORT
@@ -332,12 +332,12 @@ inline report(j1) {
   :: else
   fi
 }
-/* membership/ledger.ts mergeLedgers: per record the higher stamp wins. With two nodes it does not matter: both are here, and their own words decide. */
+/* membership/ledger.ts mergeLedgers: the higher stamp wins per record. With two nodes, both are present and their own reports decide. */
 #if N>2
 #ifdef STAMPS_ONLY
 #define OLD_PROOF(a,b,j) 0
 #else
-#define OLD_PROOF(a,b,j) (IS_PROOF(a,j) && RECINC(a,j)<RECINC(b,j))   /* of an earlier start than the other speaks of */
+#define OLD_PROOF(a,b,j) (IS_PROOF(a,j) && RECINC(a,j)<RECINC(b,j))   /* a proof about an earlier incarnation than the other record's */
 #endif
 inline take_records(p1,j2) {
   y=0;
@@ -366,7 +366,7 @@ inline take_records(p1,j2) { skip }
 #else
 #define PROVEN(p,j,n) (IS_PROOF(p,j) && RECINC(p,j)==(n))
 #endif
-/* Old proofs about missing nodes do not count in the first view after a start, nor in one with a member that has no ledger. */
+/* Old proofs about missing nodes are ignored in the first view after a start, and if a member has no ledger. */
 #ifdef TRUST_OLD
 #define DISTRUST 0
 #else
@@ -379,11 +379,11 @@ inline take_records(p1,j2) { skip }
 #endif
 
 /*
- * An operator's directive about a node counts as long as nobody who is asked names a start of that node which the disk of the
- * one that was told did not name then, and none of them has forgotten what it knew, unless it was heard then already.
+ * An operator's confirmation about a node stays valid unless an accepting node records an incarnation of it that was not on
+ * the confirming node's disk at the time, or an accepting node that was unreachable at the time has lost its ledger.
  */
 #ifdef MISSING_GONE
-#define VOUCHED(p,j) 1   /* who is missing at start-up counts as gone */
+#define VOUCHED(p,j) 1   /* a node that is missing at start-up is treated as gone */
 #elif N==2 || VOUCHES==0 || defined(WORD_STANDS)
 #define VOUCHED(p,j) HAS(confirmed[p],j)
 #else
@@ -402,7 +402,7 @@ inline merge_service(p2) {
   z=owner[p2]; y=state[p2];
   if
   :: y==3
-  :: y!=3 && z!=NONE && HAS(ids,z) ->   /* the owner's own word first */
+  :: y!=3 && z!=NONE && HAS(ids,z) ->   /* the owner's own report comes first */
      if
      :: HAS(runs,z)
      :: HAS(mays,z) -> state[p2]=2
@@ -434,14 +434,14 @@ inline merge_service(p2) {
 #define LIVED(p,j) ((members[p]>>((j)*LIVES))&((1<<LIVES)-1))
 #define MEMBER_RECORD(p,j) RECORD(IS_MEMBER,(LIVED(p,j)>7 -> 3 : (LIVED(p,j)>3 -> 2 : (LIVED(p,j)>1 -> 1 : 0))))
 #endif
-/* A view that may not fence writes nobody as lost: what it distrusts must not be trusted by the next one. */
+/* A view that may not fence marks no node as lost, so it must void distrusted proofs for the next view. */
 #if BLANKS>0 && !defined(BLANK_SPENT)
 #define VOID_PROOF(p,j) :: !HAS(ids,j) && !QUORATE(ids) && DISTRUST && STANDING(p,j)!=IS_LOST && STANDING(p,j)!=IS_MEMBER && !VOUCHED(p,j) -> \
   REC(p,j)=RECORD(IS_MEMBER,RECINC(p,j)); NOTE_REC(p,j)
 #else
 #define VOID_PROOF(p,j)
 #endif
-/* A view's word that these are members is newer than any leave announcement that one of them took back, and of which not all know. */
+/* Restamping the members supersedes any withdrawn leave announcement that only some nodes have stored. */
 #ifdef OLD_STAMP
 #define STAMPS_ANEW 0
 #else
@@ -461,7 +461,7 @@ inline merge_nodes(p3) {
         :: else -> break
         od;
         if
-        :: z -> z=RECINC(p3,x); y=0;   /* the one that is heard is the one that is shot, else the latest that is known */
+        :: z -> z=RECINC(p3,x); y=0;   /* fence the incarnation that sends heartbeats, or else the latest known one */
            do
            :: y<LIVES -> if :: (all>>(x*LIVES+y))&1 -> z=y :: else fi; y++
            :: else -> break
@@ -496,24 +496,24 @@ inline merge_nodes(p3) {
 #endif
 #if BLANKS>0
 #define HAS_VIEW(i) blank[i]=0
-#define words_used(i) skip   /* a word is kept as long as the daemon lives */
+#define words_used(i) skip   /* a confirmation is kept until the daemon exits */
 #else
 #define HAS_VIEW(i) skip
-#define words_used(i) words_end(i)   /* nothing asks for it any more */
+#define words_used(i) words_end(i)   /* no longer needed */
 #endif
 #if N>2 && WITNESS
 #define NOTE_QUORUM(p) poor[p]=!QUORATE(ids)
 #else
 #define NOTE_QUORUM(p) skip
 #endif
-/* cluster/quorum/controller.ts merged: the first view after a start needs quorum, or a word about each who is missing. */
+/* cluster/quorum/controller.ts merged: the first view after a start needs quorum, or a confirmation for each missing node. */
 #if N==2 || defined(POOR_START)
 #define MAY_NOT_FORM(p) 0
 #else
 #define ACCOUNTED(p,j) (HAS(ids,j) || VOUCHED(p,j))
 #define MAY_NOT_FORM(p) (joining[p] && !QUORATE(ids) && !AND(ACCOUNTED,p))
 #endif
-/* All of the proposal have accepted: the new ledger, stored by the proposer first of all. */
+/* All proposed members have accepted. The proposer stores the new ledger first. */
 inline merge(p) {
   ids=IDS(members[p]); x=0;
   do
@@ -546,7 +546,7 @@ inline merge(p) {
 #else
 #define MAY_FORM(i,m) (QUORATE(m) || ((m)|confirmed[i])==ALL)
 #endif
-/* cluster/fencing/being-fenced.ts; kept out of the other checks, which find more without it. */
+/* cluster/fencing/being-fenced.ts. The other checks omit it, because they explore more states without it. */
 #if defined(DUEL) && !defined(FOLLOW_TARGET)
 #define BARRED(i,j) (acts[i] && COORDINATOR(promised[i])!=i && STANDING(i,j)==IS_LOST && TALK(i,COORDINATOR(promised[i])))
 #else
@@ -565,7 +565,7 @@ inline merge(p) {
 #define ACCEPT(p) :: atomic { (p)!=i && PROPOSES(p) && TALK(i,p) && IN(members[p],i) && promised[i]<promised[p] && !SAID_GOODBYE(i,p) && !BARRED(i,p) -> \
   d_step { PROMISES(promised[p]); PROMISE_KNOWN(i,members[p]); if :: AND(ACCEPTED,p) -> merge(p) :: else fi } }
 
-/* For L2 the word that the view is active is heard at once by whoever can be talked to. */
+/* For L2, every reachable member receives `activate` immediately. */
 #ifdef DUEL
 #define PROMPTLY(p) becomes_active_too(p,0); becomes_active_too(p,1); becomes_active_too(p,2)
 #define becomes_active_too(p,j) if :: (j)!=(p) && IN(members[p],j) && promised[j]==promised[p] && TALK(p,j) -> becomes_active(j) :: else fi
@@ -575,7 +575,7 @@ inline merge(p) {
 #ifdef HALF_JOINS
 #define JOINS(i) joining[i]=0
 #else
-#define JOINS(i) skip   /* a stored Install ends no start-up, an active view does */
+#define JOINS(i) skip   /* start-up ends with an active view, not with a stored Install */
 #endif
 #ifdef INSTALL_SOME
 #define INSTALLS(p) (members[p]!=0 && stands[p])
@@ -604,10 +604,10 @@ inline merge(p) {
 #endif
 #define OBEYS(c,t) ((t)==(c) || TALK(c,t) && acts[t] && FOLLOWS(c,t))
 
-/* The coordinator of an active view, which has one change under way at a time. */
+/* The coordinator of an active view, which replicates one change at a time. */
 #define LOSES(c,j) (STANDING(c,j)==IS_LOST)
 #if N>2 && WITNESS
-#define ENOUGH(c) (!poor[c] && QUORATE(IDS(members[c])))   /* as it was formed, and now */
+#define ENOUGH(c) (!poor[c] && QUORATE(IDS(members[c])))   /* both when the view was formed and now */
 #else
 #define ENOUGH(c) QUORATE(IDS(members[c]))
 #endif
@@ -627,7 +627,7 @@ inline merge(p) {
 #define START(t) :: atomic { FREE(i) && IN(members[i],t) && UNBLOCKED(i) && state[i]==0 && !doubts[i] && PLACEABLE(i,t) && START_MORE -> d_step { change[i]=STARTING+t; COUNT_START } }
 #define STOP :: atomic { FREE(i) && state[i]==1 && HAS(IDS(members[i]),owner[i]) && stops<STOPS -> d_step { change[i]=STOPPING; stops++ } }
 #ifdef STOP_FAILED
-#define STOPPED(t) skip   /* a stop that failed passes for one that succeeded */
+#define STOPPED(t) skip   /* a failed stop is treated as successful */
 #else
 #define STOPPED(t) svc[t]=0; order[t]=0
 #endif
@@ -636,8 +636,8 @@ inline merge(p) {
 #define RESTART :: atomic { FREE(i) && state[i]==2 && stopDone[i] -> change[i]=AGAIN }
 #define SETTLE(t) :: atomic { COORDINATES(i) && HAS(doubts[i],t) && OBEYS(i,t) && svc[t]!=2 -> d_step { STOPPED(t); doubts[i]=doubts[i]&~BIT(t) } }
 #define MAY_SHOOT(i,t) (COORDINATES(i) && ENOUGH(i) && LOSES(i,t))
-#define SHOOTS(i,t) (MAY_SHOOT(i,t) && change[i]!=OFF+(t) && power[t])   /* not what is read as off already */
-#ifdef DUEL   /* L2: nobody shoots the one that is shooting at it */
+#define SHOOTS(i,t) (MAY_SHOOT(i,t) && change[i]!=OFF+(t) && power[t])   /* except a node that is already confirmed off */
+#ifdef DUEL   /* L2: two nodes never fence each other */
 #define NO_DUEL(i,t) assert(shot[i]!=1+(t))
 #else
 #define NO_DUEL(i,t) skip
@@ -650,7 +650,7 @@ inline merge(p) {
 #if defined(SHOT_IS_OFF)
 #define IS_OFF(i,t) (shot[t])
 #elif defined(NEW_BOOT)
-#define IS_OFF(i,t) (!power[t] || TALK(i,t) && joining[t])   /* a new boot, or daemon, that is merely heard */
+#define IS_OFF(i,t) (!power[t] || TALK(i,t) && joining[t])   /* a heartbeat from a new boot or daemon is accepted as proof */
 #elif defined(FENCE_UNBOUND)
 #define IS_OFF(i,t) (!power[t] || HAS(wasOff[i],t))
 #define READ_OFF(t) :: atomic { MAY_SHOOT(i,t) && !power[t] && !HAS(wasOff[i],t) -> wasOff[i]=wasOff[i]|BIT(t) }
@@ -662,7 +662,7 @@ inline merge(p) {
 #endif
 #define FENCED(t) :: atomic { FREE(i) && MAY_SHOOT(i,t) && IS_OFF(i,t) -> change[i]=OFF+t }
 #if N>2
-/* An operator looked, and told a coordinator that may not fence. */
+/* An operator verifies that the node is off, and confirms it to a coordinator that may not fence. */
 #if WORDS>0
 #define CONFIRM(t) :: atomic { FREE(i) && LOSES(i,t) && !power[t] && vouches<VOUCHES -> d_step { change[i]=OFF+t; vouches++ } }
 #define SAY :: atomic { FREE(i) && words<WORDS -> d_step { change[i]=WORD; words++ } }
@@ -681,7 +681,7 @@ inline merge(p) {
 #endif
 #define LEFT(t) :: atomic { FREE(i) && leaving[t] && IN(members[i],t) && NOTHING_ON(i,t) && STANDING(i,t)==IS_MEMBER -> change[i]=GONE+t }
 
-/* Member i stores a change of coordinator c; with the last one it is in force, and its order leaves. */
+/* Member i stores a change from coordinator c. Once all members have stored it, it commits and its command is sent. */
 #ifdef NO_ALL_ACK
 #define IN_FORCE(c) (HAS(acks[c],c))
 #else
@@ -713,7 +713,7 @@ inline merge(p) {
     :: else fi; z=0 } }
 
 #ifdef ANY_EPOCH
-#define STILL_VALID(i) 1   /* what was queued goes on, whatever was promised since */
+#define STILL_VALID(i) 1   /* queued commands still run, regardless of later promises */
 #else
 #define STILL_VALID(i) (acts[i] && owner[i]==i && state[i]==1)
 #endif
@@ -724,10 +724,10 @@ inline merge(p) {
 #define ELSEWHERE(i,j) ((i)!=(j) && svc[j]!=0)
 #define ANYWHERE_ELSE(i) (ELSEWHERE(i,0) || ELSEWHERE(i,1) || ELSEWHERE(i,2))
 #endif
-/* S1 and S3: at the moment a start begins, nobody else runs the service or is starting it. */
+/* S1 and S3: when a start begins, no other node is running or starting the service. */
 #define OBEY :: atomic { daemon[i] && order[i] && STILL_VALID(i) && !svc[i] -> assert(!ANYWHERE_ELSE(i)); d_step { svc[i]=1; order[i]=0 } }
 
-/* An operator who looks, and tells a node that has no view yet; and that node is heard after all. */
+/* An operator confirms a node down to a node without a view. The confirmed node may reappear later. */
 #if N>2 && VOUCHES>0
 #define HEARD(i,j) ((j)!=(i) && TALK(i,j) -> MEMBER(j) : 0)
 #define NOTE_KNOWN(i,t) knew[i]=(knew[i]&~OF(t))|NAMES(i,t); met[i]=HEARD(i,0)|HEARD(i,1)|HEARD(i,2)
@@ -760,7 +760,7 @@ proctype node(byte i) {
 #if LEAVES>0
   EACH(LEFT)
   :: atomic { daemon[i] && !joining[i] && !leaving[i] && LEAVER(i) && leaves<LEAVES -> d_step { leaving[i]=1; leaves++ } }
-  :: atomic { daemon[i] && leaving[i] && STANDING(i,i)!=HAS_LEFT -> leaving[i]=0 }   /* it stays: something could not be stopped */
+  :: atomic { daemon[i] && leaving[i] && STANDING(i,i)!=HAS_LEFT -> leaving[i]=0 }   /* the node stays, because a service could not be stopped */
   :: atomic { daemon[i] && leaving[i] && STANDING(i,i)==HAS_LEFT && !change[i] -> d_step { daemon_ends(i) } }
 #endif
 #if VOUCHES>0 && (N==2 || WORDS==0)
@@ -794,14 +794,14 @@ proctype cables() {
 #if N>2
   :: atomic { cuts<CUTS && !cut -> d_step { cut=3; cuts++ } }   /* node 0 alone */
   :: atomic { cuts<CUTS && !cut -> d_step { cut=6; cuts++ } }   /* node 2 alone */
-  :: atomic { cuts<CUTS && !cut -> d_step { cut=7; cuts++ } }   /* everybody alone */
+  :: atomic { cuts<CUTS && !cut -> d_step { cut=7; cuts++ } }   /* every node alone */
 #endif
   od
 }
 #ifdef TOOK_BACK
 /*
- * Another beginning. Node 2 was fenced by 0 and 1. 1 said leave announcement and stayed after all, but 0 has that on record, and
- * went on with the next start of 2, without 1; the service runs on 2. 1 knows nothing of that.
+ * An alternative initial state. Nodes 0 and 1 fenced node 2. Node 1 announced its departure and then stayed, but node 0 stored
+ * the announcement and continued with the next incarnation of 2. The service runs on 2. Node 1 has no record of any of this.
  */
 inline took_back() {
   inc[2]=1; promised[0]=EPOCH(2,0); promised[1]=EPOCH(1,0); promised[2]=EPOCH(2,0); acts[1]=0; svc[2]=2;

@@ -1,32 +1,32 @@
 /*
- * Does it come to rest in one view? Who proposes when, and what a lost message leaves behind, for three nodes that all
- * hear each other and are asked to every view (L1). picket.pml asks what must never happen whoever proposes; this one
- * asks that nobody is forgotten.
+ * Checks that the cluster converges on one view (L1). It models who proposes when, and the effects of lost messages, for
+ * three fully connected nodes that are included in every proposal. picket.pml checks safety for any proposer, whereas this
+ * model checks that no node is left out.
  *
- * Time is left out: whoever may propose after some wait proposes at some time. A message is answered at once, or lost,
- * and then the proposal has failed. At rest (nothing can happen any more) all must be in the same active view.
+ * Time is omitted, so a node that may propose after a delay proposes eventually. A message is either answered immediately
+ * or lost, which fails the proposal. When no more steps are possible, all nodes must be in the same active view.
  *
- * | here       | stands for                                                                        |
- * | ---------- | --------------------------------------------------------------------------------- |
- * | WANTS      | membership/proposal-policy.ts decideProposal, turnOf; start-up.ts with all here   |
- * | STUCK      | membership/viewless.ts: the coordinator shows no view                             |
- * | PROPOSE    | membership/proposer.ts propose; agreement.ts #promise|
- * | ACCEPT     | agreement.ts #accept, #askToAccept                                                |
- * | INSTALL    | agreement.ts #install, #acceptInstall; with the last one #activate                |
- * | ACTIVATE   | agreement.ts #acceptActivate                                                      |
- * | REMIND     | membership/view-reminder.ts                                                       |
+ * | model step        | implementation |
+ * | ----------------- | --- |
+ * | WANTS             | membership/proposal-policy.ts decideProposal, turnOf; start-up.ts with all here |
+ * | STUCK             | membership/viewless.ts: the coordinator shows no view |
+ * | PROPOSE           | membership/proposer.ts propose; agreement.ts #promise |
+ * | ACCEPT            | agreement.ts #accept, #askToAccept |
+ * | INSTALL           | agreement.ts #install, #acceptInstall; with the last one #activate |
+ * | ACTIVATE          | agreement.ts #acceptActivate |
+ * | REMIND            | membership/view-reminder.ts |
  *
- * Each -D switch takes one measure away; see README.md.
+ * Each -D switch disables one measure. See README.md.
  */
 #define N 3
 #ifndef EMAX
-#define EMAX 4     /* highest number of an epoch: whoever would propose a higher one is not at rest */
+#define EMAX 4     /* highest epoch number; a node that needs a higher one has not converged */
 #endif
 #ifndef LOSSES
-#define LOSSES 1   /* messages */
+#define LOSSES 1   /* lost messages */
 #endif
 #ifndef CRASHES
-#define CRASHES 1  /* of daemons; they come back */
+#define CRASHES 1  /* daemon crashes, each followed by a restart */
 #endif
 #define LIVES 2
 
@@ -44,11 +44,11 @@
 
 byte inc[N], promised[N], losses, crashes;
 bool daemon[N]=1, joining[N]=1, acts[N];
-byte view[N];        /* epoch of the view stored in this life; 0: none */
+byte view[N];        /* epoch of the view that this incarnation stored; 0: none */
 byte members[N];     /* of that view */
-byte hand[N];        /* members of the proposal that this node has in hand */
+byte hand[N];        /* members of this node's pending proposal */
 byte accepted[N], installed[N];
-byte untold[N];      /* coordinator: who has not been sent the word that the view is active */
+byte untold[N];      /* on the coordinator: the members that have not been sent `activate` */
 
 /* As heartbeats show it: `joining` until its first view. */
 #define HOLDS(j) (daemon[j] && !joining[j])
@@ -62,7 +62,7 @@ byte untold[N];      /* coordinator: who has not been sent the word that the vie
 #define CONTENT(i) (acts[i] && members[i]==EVERYBODY && !STUCK(i))
 #define IS_TURN(i) (STRANGERS(i) && !(acts[i] && !COORDINATES(i) && COORDINATOR_HERE(i)) || PROPOSER(view[i])==i \
   || !COORDINATOR_HERE(i) || !acts[i] || STUCK(i))
-/* Only with everybody up: else the view of those that are is the one to come to, and the same question. */
+/* Only while all nodes are up. Otherwise the running nodes converge on their own view, which is the same problem. */
 #define WANTS(i) (daemon[i] && ALL_UP && !hand[i] && (joining[i] -> JOINERS_ONLY : !CONTENT(i) && IS_TURN(i)))
 
 inline view_ends(i1) { acts[i1]=0; untold[i1]=0 }
@@ -73,7 +73,7 @@ inline is_lost(i4) { losses++; gives_up(i4) }
 #define PROPOSE :: atomic { WANTS(i) && NUMBER(HIGHEST)<EMAX -> \
   d_step { promised[i]=EPOCH(NUMBER(HIGHEST)+1,i); view_ends(i); hand[i]=EVERYBODY; accepted[i]=BIT(i); installed[i]=0 } }
 #define ASKS(i,j) (daemon[i] && hand[i] && (j)!=(i))
-/* The proposer has promised a higher one meanwhile. */
+/* The proposer has since promised a higher epoch. */
 #define OVERTAKEN :: atomic { hand[i] && PROPOSER(promised[i])!=i -> d_step { gives_up(i) } }
 #define ACCEPT(j) :: atomic { ASKS(i,j) && accepted[i]!=7 && !(accepted[i]&BIT(j)) -> \
   if \
@@ -82,7 +82,7 @@ inline is_lost(i4) { losses++; gives_up(i4) }
        if :: accepted[i]==7 -> view[i]=promised[i]; members[i]=hand[i]; installed[i]=BIT(i) :: else fi } \
   :: d_step { !(daemon[j] && IN(hand[i],j) && promised[j]<promised[i]) -> gives_up(i) }   /* refused */ \
   :: d_step { losses<LOSSES && daemon[j] && IN(hand[i],j) && promised[j]<promised[i] -> \
-       promised[j]=promised[i]; view_ends(j); gives_up(j); is_lost(i) }   /* the answer; what the question would be is among the refusals */ \
+       promised[j]=promised[i]; view_ends(j); gives_up(j); is_lost(i) }   /* the reply is lost; the refusal case covers a lost request */ \
   fi }
 #define INSTALL(j) :: atomic { ASKS(i,j) && accepted[i]==7 && !(installed[i]&BIT(j)) -> \
   if \
@@ -123,6 +123,6 @@ proctype node(byte i) {
 }
 #define TOGETHER (acts[0] && acts[1] && acts[2] && view[0]==view[1] && view[1]==view[2])
 active proctype rest() {
-  timeout -> assert(TOGETHER || WANTS(0) || WANTS(1) || WANTS(2))   /* who wants is out of epochs, not at rest */
+  timeout -> assert(TOGETHER || WANTS(0) || WANTS(1) || WANTS(2))   /* a node that still needs to propose has run out of epochs */
 }
 init { atomic { run node(0); run node(1); run node(2) } }

@@ -1,9 +1,9 @@
 /**
- * `npm run test:model`: asks Spin everything in checks.ts about the models, two questions at a time. `--quick` asks the
- * two-node model and seven switches, in less than a minute; `--only WORD` asks the checks with that word in their name.
+ * `npm run test:model` runs Spin on every check in checks.ts, two at a time. `--quick` runs the two-node model and
+ * seven switches in under a minute. `--only WORD` runs the checks whose name contains WORD.
  *
- * Needs spin and gcc; as root on Debian they are installed. A line per check; the last one is `N passed, M failed`, and
- * the exit code is 0 only if all passed. A check that fails leaves its folder, with the trail to be replayed.
+ * It needs spin and gcc, and installs them when run as root on Debian. It prints one line per check and then
+ * `N passed, M failed`, and exits with 0 only if all passed. A failed check keeps its directory with the trail.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
@@ -12,9 +12,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { CHECKS, type Check } from './checks.ts';
 
-const AT_ONCE = 2;
+const CONCURRENCY = 2;
 const DEPTH = 1_000_000;
-/** Slots of the hash table as a power of two: 64 MB, and the states; bits: 256 MB. */
+/** The hash table size as a power of two: 64 MB plus the states for `exact`, and 256 MB for `bits`. */
 const SLOTS = { exact: 23, bits: 31 };
 const COMPILE = {
   exact: ['-O2', '-w', '-DSAFETY', '-DNOREDUCE', '-DCOLLAPSE', '-DMEMLIM=6000'],
@@ -28,7 +28,7 @@ interface Outcome {
 
 interface Found {
   readonly violation: boolean;
-  /** Nothing within the bounds was left out. */
+  /** The search covered everything within the bounds. */
   readonly complete: boolean;
   /** Undefined when the checker gave no result. */
   readonly states: number | undefined;
@@ -64,14 +64,14 @@ function installPrograms(): void {
       environment,
     );
   } catch {
-    console.log('Installing failed.');
+    console.log('Installation failed.');
   }
 }
 
-/** Interrupted at the end of its time; killed when it does not end then. */
-function call(folder: string, file: string, args: readonly string[], seconds: number): Promise<Outcome> {
+/** Runs a program. Sends SIGINT at the time limit, and SIGKILL 20 s later. */
+function call(directory: string, file: string, args: readonly string[], seconds: number): Promise<Outcome> {
   return new Promise((resolve) => {
-    const child = spawn('nice', [file, ...args], { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn('nice', [file, ...args], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     let cutOff = false;
     const take = (piece: Buffer): void => {
@@ -102,7 +102,7 @@ function read({ output, cutOff }: Outcome): Found {
   return { violation: Number(errors) > 0, complete: whole, states: isKnown ? Number(states) : undefined };
 }
 
-function isRight(check: Check, { violation, complete, states }: Found): boolean {
+function isExpected(check: Check, { violation, complete, states }: Found): boolean {
   if (states === undefined) return false;
   switch (check.expect) {
     case 'violation':
@@ -115,39 +115,41 @@ function isRight(check: Check, { violation, complete, states }: Found): boolean 
   }
 }
 
-function words(check: Check, { violation, complete, states }: Found): string {
+function describeResult(check: Check, { violation, complete, states }: Found): string {
   if (states === undefined) return 'the checker gave no result';
   const count = `${states.toLocaleString('en')} states`;
   if (violation) return `violation after ${count}`;
-  if (!complete) return `no violation in ${count}, cut off after ${check.seconds} s: no proof`;
+  if (!complete) return `no violation in ${count}, stopped after ${check.seconds} s: not a proof`;
   return `no violation in ${count}, ${check.search === 'exact' ? 'complete' : 'bit-state search ended'}`;
 }
 
-async function ask(check: Check): Promise<boolean> {
-  const folder = mkdtempSync(join(tmpdir(), 'picket-model-'));
+async function runCheck(check: Check): Promise<boolean> {
+  const directory = mkdtempSync(join(tmpdir(), 'picket-model-'));
   const began = Date.now();
-  copyFileSync(join(import.meta.dirname, check.model), join(folder, check.model));
+  copyFileSync(join(import.meta.dirname, check.model), join(directory, check.model));
   const defines = check.options.map((option) => `-D${option}`);
-  const made = await call(folder, 'spin', [...defines, '-a', check.model], 120);
-  const compiled = await call(folder, 'gcc', [...COMPILE[check.search], '-o', 'pan', 'pan.c'], 900);
+  const made = await call(directory, 'spin', [...defines, '-a', check.model], 120);
+  const compiled = await call(directory, 'gcc', [...COMPILE[check.search], '-o', 'pan', 'pan.c'], 900);
   const outcome = await call(
-    folder,
+    directory,
     './pan',
     ['-E', `-m${DEPTH}`, `-w${SLOTS[check.search]}`],
     check.seconds,
   );
   const found = read(outcome);
-  const right = isRight(check, found);
+  const right = isExpected(check, found);
   const took = ((Date.now() - began) / 1_000).toFixed(1);
-  const expected = check.expect === 'second line' ? 'as known: another measure stands before it; ' : '';
-  console.log(`${right ? 'ok    ' : 'FAILED'} ${check.name}: ${expected}${words(check, found)} (${took} s)`);
+  const expected = check.expect === 'second line' ? 'another measure compensates, as expected; ' : '';
+  console.log(
+    `${right ? 'ok    ' : 'FAILED'} ${check.name}: ${expected}${describeResult(check, found)} (${took} s)`,
+  );
   if (right) {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     return true;
   }
   if (found.states === undefined) console.log(`${made.output}${compiled.output}${outcome.output}`.trim());
   if (found.violation)
-    console.log(`       cd ${folder} && spin -t -p -g ${defines.join(' ')} ${check.model}   # the steps`);
+    console.log(`       cd ${directory} && spin -t -p -g ${defines.join(' ')} ${check.model}   # the steps`);
   return false;
 }
 
@@ -160,14 +162,14 @@ function chosen(): readonly Check[] {
 installPrograms();
 const missing = missingPrograms();
 if (missing.length > 0)
-  console.log(`Missing: ${missing.join(' ')} (Debian packages); nothing can be checked without.`);
+  console.log(`Cannot run the checks. Install these Debian packages: ${missing.join(' ')}`);
 const waiting = missing.length > 0 ? [] : [...chosen()];
 let passed = 0;
 let failed = missing.length > 0 ? 1 : 0;
 await Promise.all(
-  Array.from({ length: AT_ONCE }, async () => {
+  Array.from({ length: CONCURRENCY }, async () => {
     for (let check = waiting.shift(); check !== undefined; check = waiting.shift()) {
-      if (await ask(check)) passed += 1;
+      if (await runCheck(check)) passed += 1;
       else failed += 1;
     }
   }),

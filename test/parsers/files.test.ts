@@ -30,7 +30,7 @@ function holding(name: string, text: string): Files {
     append: unused,
     rename: unused,
     rotate: unused,
-    makeFolder: unused,
+    makeDirectory: unused,
     stat: unused,
   };
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
-import { lookForThings } from '#src/preflight/things-here.ts';
+import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
 
 /** `tunegfs2 -l` of gfs2-utils 3.5.0. */
@@ -51,7 +51,7 @@ async function look(host: PretendedHost, services = BOTH, nodes = 2) {
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'n1');
   const ports = pretend(host);
-  const found = await lookForThings(
+  const found = await checkHostRequirements(
     ports,
     wanted.filter(({ kind }) => ['lockspace', 'group', 'unit'].includes(kind)),
   );

@@ -1,7 +1,7 @@
 /** What a host tells of itself for `picket doctor`, from the output of its own programs. */
 import { expect, test } from 'vitest';
 import type { CommandOutcome } from '#src/host/ports.ts';
-import { lookAtHost } from '#src/preflight/look-at-host.ts';
+import { inspectHost } from '#src/preflight/inspect-host.ts';
 
 const exited = (stdout: string, code = 0): CommandOutcome => ({ kind: 'exited', code, stdout, stderr: '' });
 const UNIT =
@@ -22,7 +22,7 @@ function look(answers: Readonly<Record<string, CommandOutcome>>) {
     read: () => Promise.resolve(new TextEncoder().encode('100.00 50.00\n')),
     stat: () => Promise.resolve(undefined),
   };
-  return lookAtHost({ clock: { wall: () => 1_000_000 }, commands: { run }, files }, '/var/lib/picket');
+  return inspectHost({ clock: { wall: () => 1_000_000 }, commands: { run }, files }, '/var/lib/picket');
 }
 
 test('picketd, the clock and the disk', async () => {

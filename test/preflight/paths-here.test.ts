@@ -4,7 +4,7 @@ import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
-import { lookAtPaths } from '#src/preflight/paths-here.ts';
+import { inspectPaths } from '#src/preflight/paths-here.ts';
 import { tempFolder } from '#test/api/serve.ts';
 
 test('each path is told for what it is, whatever its name', async () => {
@@ -27,7 +27,7 @@ test('each path is told for what it is, whatever its name', async () => {
     'sleep',
     '-n',
   ];
-  const seen = await lookAtPaths({ commands: createCommands() }, [
+  const seen = await inspectPaths({ commands: createCommands() }, [
     ...paths.map(at),
     'sleep',
     'slep',
@@ -55,5 +55,5 @@ test('each path is told for what it is, whatever its name', async () => {
 
 test('more than one shell takes', async () => {
   const paths = Array.from({ length: 5_000 }, (_, index) => `/nowhere/${index % 300}/${index}`);
-  expect((await lookAtPaths({ commands: createCommands() }, paths)).size).toBe(5_000);
+  expect((await inspectPaths({ commands: createCommands() }, paths)).size).toBe(5_000);
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
-import { lookForThings } from '#src/preflight/things-here.ts';
+import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
 
 const HOST: PretendedHost = {
@@ -48,7 +48,7 @@ async function said(text: string, node = 'n1', host = HOST): Promise<readonly st
   const { config, fencePlaces, problems } = loadConfig(text, 'f', agents);
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, node);
-  const found = await lookForThings(pretend(host), wanted);
+  const found = await checkHostRequirements(pretend(host), wanted);
   return found.map(({ wanted: { by, place }, message, hint }) => {
     const marked = text
       .split('\n')

@@ -1,12 +1,12 @@
 /** A service that starts and does not stay up: pauses that grow, a true count, and another node after some failures. */
 import { describe, expect, it } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
 import { failureStanding } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { pausedUntil, unsteadyNow } from '#src/resources/unsteady.ts';
 import { entry, NOW, service } from '#test/resources/service-samples.ts';
 
 /** Starts it again as soon as it may, on the same node, and lets it run for so long each time. */
@@ -52,15 +52,15 @@ describe('restarts', () => {
   it('are counted truly, and told with their begin and the last reason until it has run for a minute', () => {
     const life = new Life();
     for (let count = 0; count < 57; count += 1) life.dies(300);
-    expect(unsteadyNow(life.entry, life.now)).toMatchObject({
+    expect(currentFlapping(life.entry, life.now)).toMatchObject({
       since: NOW + 300,
       count: 57,
       total: 57,
       why: 'exit code 1',
     });
-    expect(unsteadyNow(life.entry, life.now + 60_000)).toBeUndefined();
+    expect(currentFlapping(life.entry, life.now + 60_000)).toBeUndefined();
     life.dies(100_000);
-    expect(unsteadyNow(life.entry, life.now)).toBeUndefined();
+    expect(currentFlapping(life.entry, life.now)).toBeUndefined();
     expect(life.entry.unsteady).toMatchObject({ count: 1, total: 58 });
   });
 

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { isName } from '#src/apps/setup/answers.ts';
-import { filesBeside } from '#src/apps/setup/cluster-files.ts';
+import { supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { loadConfig } from '#src/config/load.ts';
 
@@ -62,7 +62,7 @@ test('it has no errors, names all that was answered, and no password', () => {
         !given.watchdog && given.nodes.some(({ bmc }) => bmc === undefined),
       );
       const secrets = passwordFiles(given.nodes).map(({ path }) => path);
-      expect(config && filesBeside(config)).toEqual(['/etc/picket/authkey', ...secrets]);
+      expect(config && supportingFiles(config)).toEqual(['/etc/picket/authkey', ...secrets]);
     }),
     { numRuns: 150 },
   );

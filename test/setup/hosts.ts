@@ -1,6 +1,6 @@
 /** Hosts as `picket init` sees them, without any. */
 import type { Interface } from '#src/agents/interfaces.ts';
-import type { HostLook } from '#src/apps/setup/look.ts';
+import type { HostInventory } from '#src/apps/setup/inventory.ts';
 
 /** `eth0 10.0.0.1/24`. */
 export function interfaces(...lines: readonly string[]): readonly Interface[] {
@@ -17,7 +17,11 @@ export function interfaces(...lines: readonly string[]): readonly Interface[] {
   });
 }
 
-export function look(name: string, lines: readonly string[], more: Partial<HostLook> = {}): HostLook {
+export function look(
+  name: string,
+  lines: readonly string[],
+  more: Partial<HostInventory> = {},
+): HostInventory {
   const nothing = {
     gateways: [],
     bmc: undefined,

@@ -1,6 +1,6 @@
 /** What a host tells of itself. */
 import { expect, test } from 'vitest';
-import { parseLook } from '#src/apps/setup/look.ts';
+import { parseHostInventory } from '#src/apps/setup/inventory.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const TOLD = `== name
@@ -45,7 +45,7 @@ cluster.xml
 `;
 
 test('a whole answer', () => {
-  expect(parseLook(TOLD)).toEqual({
+  expect(parseHostInventory(TOLD)).toEqual({
     name: 'n1',
     isRoot: true,
     interfaces: [
@@ -67,12 +67,14 @@ test('a whole answer', () => {
 });
 
 test('a controller without an address, and no Picket', () => {
-  const bare = parseLook('== name\nn1\n== bmc\nIP Address              : 0.0.0.0\n== unit\ninactive\n');
+  const bare = parseHostInventory(
+    '== name\nn1\n== bmc\nIP Address              : 0.0.0.0\n== unit\ninactive\n',
+  );
   expect(bare).toMatchObject({ name: 'n1', isRoot: false, bmc: undefined, picket: 'missing', files: [] });
 });
 
 test('whatever it is, it is read to an end', () => {
   forAll(damaged(TOLD), (text) => {
-    expect(parseLook(text).name).not.toMatch(/\s/);
+    expect(parseHostInventory(text).name).not.toMatch(/\s/);
   });
 });

@@ -1,7 +1,7 @@
 /** The situations that Picket handles, one file each in test/scenarios: claims hold, and the log is the expected one to the letter. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { EVENTS } from '#src/conditions/events/catalogue.ts';
+import { EVENTS } from '#src/conditions/events/catalog.ts';
 import { ABOUT } from '#src/conditions/events/fields.ts';
 import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
 

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { createLife } from '#src/sim/life.ts';
-import { createStandstill } from '#src/sim/standstill.ts';
+import { createStallGate } from '#src/sim/stall-gate.ts';
 
 function bed() {
   const timeline = createTimeline();
-  const host = createStandstill(timeline);
-  const daemon = createStandstill(timeline);
+  const host = createStallGate(timeline);
+  const daemon = createStallGate(timeline);
   const life = createLife([host, daemon]);
   const clock = createClock(timeline, 0, life);
   const happened: string[] = [];

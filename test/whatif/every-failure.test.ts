@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { EveryFailure, FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import { failuresOf } from '#src/sim/whatif/failures.ts';
-import { readPlayable, WrongQuestion, whatIfAnythingFails } from '#src/sim/whatif/question.ts';
+import { loadSimulatedConfig, WrongQuestion, whatIfAnythingFails } from '#src/sim/whatif/question.ts';
 import { clusterXml, read, type Written } from './support.ts';
 
 const GUEST = { rm: '<vm name="web0"/>' };
@@ -84,5 +84,5 @@ test('a file that can not be played is refused with the place', async () => {
 
 test('what `picket config show` prints can be played, though its passwords are masked', () => {
   const text = clusterXml().replaceAll('geheim', '***');
-  expect(readPlayable({ text, file: 'cluster.xml' }).nodes).toHaveLength(2);
+  expect(loadSimulatedConfig({ text, file: 'cluster.xml' }).nodes).toHaveLength(2);
 });

@@ -1,13 +1,13 @@
 /** A daemon starts with the links whose addresses it can bind, and gets the others when they are there. */
 import { expect, test } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
-import { BIND_AGAIN_MS, createBinding } from '#src/wire/binding.ts';
+import { BIND_RETRY_MS, createBinding } from '#src/wire/binding.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 /** The clock is wound, and what that began is over. */
 async function pass(clock: ReturnType<typeof handClock>): Promise<void> {
-  clock.advance(BIND_AGAIN_MS);
+  clock.advance(BIND_RETRY_MS);
   await new Promise((done) => setImmediate(done));
 }
 

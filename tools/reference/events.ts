@@ -1,5 +1,5 @@
 /** The tables of docs/events.md. */
-import { EVENTS } from '#src/conditions/events/catalogue.ts';
+import { EVENTS } from '#src/conditions/events/catalog.ts';
 import { ABOUT, DATA } from '#src/conditions/events/fields.ts';
 import { code, table } from './markdown.ts';
 

@@ -1,5 +1,5 @@
 /** The table of docs/monitoring.md. */
-import { METRICS } from '#src/api/metrics/catalogue.ts';
+import { METRICS } from '#src/api/metrics/catalog.ts';
 import { table } from './markdown.ts';
 
 export function metricTable(): string {

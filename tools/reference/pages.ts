@@ -1,10 +1,10 @@
-/** Pages of docs/ with parts that are made from the sources: whose text stands between two marks. */
+/** The pages in docs/ that have generated sections. Each section is delimited by two markers. */
 import { waitTable, warningTable } from './conditions.ts';
 import { eventTables } from './events.ts';
 import { metricTable } from './metrics.ts';
 import { routeTable } from './routes.ts';
 
-/** What each page has made, by the name in its marks. */
+/** The generators for each page, by marker name. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   'docs/conditions.md': { warnings: warningTable, waits: waitTable },
   'docs/events.md': { events: eventTables },
@@ -14,13 +14,13 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
 
 export const PAGES: readonly string[] = Object.keys(PARTS);
 
-/** The page with all its parts made again. Throws when a mark is missing. */
+/** Returns the page with all its sections regenerated. Throws if a marker is missing. */
 export function withParts(page: string, text: string): string {
   return Object.entries(PARTS[page] ?? {}).reduce((before, [name, make]) => {
     const [begin, end] = [`<!-- table: ${name} -->\n`, '<!-- end of table -->'];
     const from = before.indexOf(begin);
     const to = before.indexOf(end, from);
-    if (from < 0 || to < 0) throw new Error(`${page} has no place for "${name}"`);
+    if (from < 0 || to < 0) throw new Error(`${page} has no markers for "${name}"`);
     return `${before.slice(0, from + begin.length)}${make()}${before.slice(to)}`;
   }, text);
 }

@@ -158,7 +158,7 @@ export const DISKS: readonly Sabotage[] = [
         replace: '',
       },
       {
-        file: 'resources/node/groundwork.ts',
+        file: 'resources/node/prerequisites.ts',
         find: 'else if (kept.due && clock.now() >= kept.tryAt) await restore(kept);',
         replace: 'else if (kept.due && kept.unready === UNKNOWN) await restore(kept);',
       },

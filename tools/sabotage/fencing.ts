@@ -201,8 +201,8 @@ export const FENCING: readonly Sabotage[] = [
     patches: [
       {
         file: 'fencing/race.ts',
-        find: 'export const UNSEEN_OFF_MS: Millis = 5_000;',
-        replace: 'export const UNSEEN_OFF_MS: Millis = 300;',
+        find: 'export const ASSUMED_OFF_MS: Millis = 5_000;',
+        replace: 'export const ASSUMED_OFF_MS: Millis = 300;',
       },
     ],
     seeds: 1,

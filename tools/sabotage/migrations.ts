@@ -83,7 +83,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/services/migration-verdict.ts',
-        find: 'if (waited < SOURCE_PATIENCE_MS) return AGAIN;',
+        find: 'if (waited < SOURCE_TIMEOUT_MS) return AGAIN;',
         replace: "if (target === 'running') return over('moved');",
       },
     ],

@@ -1,29 +1,29 @@
-/** Plays scenario files and compares their log with the one they expect; with `update`, writes it into them. */
+/** Runs scenario files and compares each log with the expected one. With `update`, records the log instead. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runScenario, type ScenarioOutcome } from '#src/sim/scenario/run.ts';
 import { parseScenario, ScenarioError, withExpected } from '#src/sim/scenario/text.ts';
 import type { WorldOptions } from '#src/sim/world.ts';
 
-const FOLDER = 'test/scenarios';
+const DIRECTORY = 'test/scenarios';
 
 /** All scenario files, by path. */
-export function scenarioFiles(folder = FOLDER): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+export function scenarioFiles(directory = DIRECTORY): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.scenario'))
     .sort()
-    .map((name) => join(folder, name));
+    .map((name) => join(directory, name));
 }
 
 export interface FileOutcome extends ScenarioOutcome {
-  /** Differences from what the file says, in lines for a person; empty when there are none. */
+  /** Readable descriptions of the differences from the file's expectations. Empty if the scenario passed. */
   readonly complaints: readonly string[];
 }
 
-/** Plays a scenario file. Throws ScenarioError when it can't be read as a scenario. */
+/** Runs a scenario file. Throws ScenarioError if the file cannot be read or parsed. */
 export async function playFile(path: string, options?: WorldOptions): Promise<FileOutcome> {
   const scenario = parseScenario(read(path), path, (name) => {
-    const found = clustersOf(path).find((folder) => readdirSync(folder).includes(name));
+    const found = clustersOf(path).find((directory) => readdirSync(directory).includes(name));
     return found === undefined ? undefined : readFileSync(join(found, name), 'utf8');
   });
   const outcome = await runScenario(scenario, options);
@@ -34,7 +34,7 @@ export async function playFile(path: string, options?: WorldOptions): Promise<Fi
   return { ...outcome, complaints: [...broken, ...wrong, ...differences(path, scenario.expected, log)] };
 }
 
-/** Plays these files, or all when there are no paths. Resolves with the exit code. */
+/** Runs the given files, or all files if `paths` is empty. Resolves with the exit code. */
 export async function playFiles(
   paths: readonly string[],
   { update }: { readonly update: boolean },
@@ -50,7 +50,7 @@ export async function playFiles(
       } else if (complaints.length > 0) {
         bad += 1;
         console.log(`FAILED   ${path}\n${complaints.join('\n')}`);
-        if (violation !== undefined || refuted.length > 0) console.log(`Its log:\n${log.join('\n')}`);
+        if (violation !== undefined || refuted.length > 0) console.log(`Log:\n${log.join('\n')}`);
       } else console.log(`ok       ${path}`);
     } catch (error) {
       if (!(error instanceof ScenarioError)) throw error;
@@ -65,35 +65,35 @@ function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    throw new ScenarioError(path, 1, `can't be read: ${error instanceof Error ? error.message : error}`);
+    throw new ScenarioError(path, 1, `cannot be read: ${error instanceof Error ? error.message : error}`);
   }
 }
 
-/** The folders clusters/ beside the file, and beside its folder. */
+/** The clusters/ directories in the file's directory and in its parent. */
 function clustersOf(path: string): readonly string[] {
   return [dirname(path), dirname(dirname(path))]
-    .filter((folder) => readdirSync(folder).includes('clusters'))
-    .map((folder) => join(folder, 'clusters'));
+    .filter((directory) => readdirSync(directory).includes('clusters'))
+    .map((directory) => join(directory, 'clusters'));
 }
 
-/** The first place where the logs differ, with a few lines around. */
+/** Shows the first difference between the logs, with a few lines of context. */
 function differences(
   path: string,
   expected: readonly string[] | undefined,
   log: readonly string[],
 ): readonly string[] {
   if (expected === undefined)
-    return [`${path}: it has no log under "expect"; npm run sim -- --update ${path} records it`];
+    return [`${path}: no log under "expect". To record it, run: npm run sim -- --update ${path}`];
   const first = Array.from({ length: Math.max(expected.length, log.length) }).findIndex(
     (_, index) => expected[index] !== log[index],
   );
   if (first < 0) return [];
   const show = (lines: readonly string[], sign: string): readonly string[] => {
     const shown = lines.slice(first, first + 6).map((line) => `  ${sign} ${line}`);
-    return shown.length > 0 ? shown : [`  ${sign} (its end)`];
+    return shown.length > 0 ? shown : [`  ${sign} (end of log)`];
   };
   return [
-    `${path}: the log differs from line ${first + 1} under "expect" on; if that is right: npm run sim -- --update ${path}`,
+    `${path}: the log differs at line ${first + 1} under "expect". To accept it, run: npm run sim -- --update ${path}`,
     ...log.slice(Math.max(0, first - 3), first).map((line) => `    ${line}`),
     ...show(expected, '-'),
     ...show(log, '+'),

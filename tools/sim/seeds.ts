@@ -1,4 +1,4 @@
-/** Plays random scenarios in worker processes, counts what happened in them, and shows each that broke a rule. */
+/** Runs random scenarios in worker processes, collects statistics, and reports each scenario that violates a rule. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Simulation } from '#src/sim/action.ts';
@@ -13,12 +13,12 @@ export interface SeedOptions {
   readonly seeds: number;
   readonly from: number;
   readonly nodes: number | undefined;
-  /** Only scenarios whose cluster.xml has all these texts. */
+  /** Selects scenarios whose cluster.xml contains all these texts. */
   readonly only: readonly string[];
-  /** Wall time for playing. */
+  /** The wall-clock time limit. */
   readonly minutes: number | undefined;
   readonly jobs: number;
-  /** Time for shrinking a scenario that broke a rule; 0: none is shrunk. */
+  /** The time limit for shrinking a failed scenario. 0 disables shrinking. */
   readonly shrinkSeconds: number;
   readonly trace: boolean;
 }
@@ -30,27 +30,27 @@ export interface Asked {
   readonly trace: boolean;
 }
 
-/** The answer of a worker. */
+/** A worker's reply. */
 export interface Played extends Outcome {
   readonly seed: number;
 }
 
-/** A scenario takes a fraction of a second; one that takes this long does not end. */
+/** A scenario normally takes a fraction of a second, so one that takes this long has hung. */
 const HANG_MS = 120_000;
 /**
- * Least processor time of a scenario that hangs. With less its process was starved, and gets HANG_MS again, in
- * MOST_ROUNDS rounds at most.
+ * The minimum CPU time of a hung scenario. A worker that used less was starved, and gets another HANG_MS, up to
+ * MOST_ROUNDS times.
  */
-const LEAST_CPU_MS = 20_000;
-const MOST_ROUNDS = 10;
+const MIN_CPU_MS = 20_000;
+const MAX_ROUNDS = 10;
 /** Unit of the times in /proc/PID/stat. */
 const TICK_MS = 10;
 const PROGRESS_MS = 10_000;
-/** A worker grows by some 0.5 MB with each scenario, and is fastest when it has played a hundred. */
+/** A worker grows by about 0.5 MB per scenario, and reaches full speed after about a hundred. */
 const SEEDS_PER_WORKER = 2_000;
-/** Every text that is in a random cluster.xml at all is in one of so many. */
-const MOST_WITHOUT = 10_000;
-/** Number of scenarios with a broken rule that are shrunk; the others are only named. */
+/** If a text can occur in a random cluster.xml, it occurs within this many seeds. */
+const MAX_SKIPPED = 10_000;
+/** The number of failed scenarios that are shrunk. The rest are only listed. */
 const SHOWN = 3;
 const HOUR_MS = 3_600_000;
 
@@ -64,7 +64,7 @@ interface Totals {
   readonly broken: Played[];
 }
 
-/** Plays the seeds, and shows what broke a rule. Resolves with the exit code. */
+/** Runs the seeds and reports violations. Resolves with the exit code. */
 export async function playSeeds(options: SeedOptions): Promise<number> {
   const began = performance.now();
   const totals: Totals = {
@@ -76,7 +76,7 @@ export async function playSeeds(options: SeedOptions): Promise<number> {
     faults: new Map(),
     broken: [],
   };
-  const progress = setInterval(() => console.error(words(totals, began)), PROGRESS_MS);
+  const progress = setInterval(() => console.error(progressLine(totals, began)), PROGRESS_MS);
   const end = options.minutes === undefined ? Infinity : began + options.minutes * 60_000;
   const { only } = options;
   const isWanted = (seed: number): boolean =>
@@ -88,7 +88,7 @@ export async function playSeeds(options: SeedOptions): Promise<number> {
     const first = next;
     while (!isWanted(next)) {
       next += 1;
-      if (next - first === MOST_WITHOUT) {
+      if (next - first === MAX_SKIPPED) {
         throw new WrongArguments(`--with: no cluster.xml from seed ${first} on has "${only.join('" and "')}"`);
       }
     }
@@ -104,7 +104,7 @@ export async function playSeeds(options: SeedOptions): Promise<number> {
   return totals.broken.length === 0 ? 0 : 1;
 }
 
-/** Plays seeds in a worker until none is left. A worker that hangs is killed, and another takes its place. */
+/** Runs seeds in a worker until none are left. A hung worker is killed and replaced. */
 async function work(options: SeedOptions, take: () => number | undefined, totals: Totals): Promise<void> {
   let worker: ChildProcess | undefined;
   let seeds = 0;
@@ -137,13 +137,13 @@ function ask(worker: ChildProcess, asked: Asked): Promise<Played> {
       resolve(played);
     };
     const died = (code: number | null, signal: string | null): void =>
-      done(nothing(asked.seed, `its process ended (${signal ?? `exit code ${code}`})`));
+      done(hung(asked.seed, `the worker exited (${signal ?? `exit code ${code}`})`));
     const before = cpuMs(worker);
     let rounds = 1;
     const late = (): void => {
       const used = cpuMs(worker) - before;
-      if (used < LEAST_CPU_MS && rounds++ < MOST_ROUNDS) timer = setTimeout(late, HANG_MS);
-      else done(nothing(asked.seed, `it did not end within ${used / 1000} s of a processor's time`));
+      if (used < MIN_CPU_MS && rounds++ < MAX_ROUNDS) timer = setTimeout(late, HANG_MS);
+      else done(hung(asked.seed, `timed out after ${used / 1000} s of CPU time`));
     };
     let timer = setTimeout(late, HANG_MS);
     worker.on('message', done);
@@ -152,11 +152,10 @@ function ask(worker: ChildProcess, asked: Asked): Promise<Played> {
   });
 }
 
-/** Processor time that the process has used; 0 when there is none. */
+/** The CPU time that the process has used, or 0 if it no longer exists. */
 function cpuMs({ pid }: ChildProcess): number {
   try {
-    // The name of the process may hold spaces; the 12th and 13th fields behind it are the times in user and in kernel
-    // mode, see proc(5).
+    // The process name may contain spaces. The 12th and 13th fields after it are the user and kernel times, see proc(5).
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
     return TICK_MS * (Number(fields[11]) + Number(fields[12]));
   } catch {
@@ -164,7 +163,7 @@ function cpuMs({ pid }: ChildProcess): number {
   }
 }
 
-function nothing(seed: number, what: string): Played {
+function hung(seed: number, what: string): Played {
   return {
     seed,
     violation: { rule: 'hang', at: 0, words: what },
@@ -187,7 +186,7 @@ function count(totals: Totals, { faults, counts, simulatedMs, ...played }: Playe
   if (played.violation !== undefined) totals.broken.push({ faults, counts, simulatedMs, ...played });
 }
 
-function words({ seeds, simulatedMs, failovers, broken }: Totals, began: number): string {
+function progressLine({ seeds, simulatedMs, failovers, broken }: Totals, began: number): string {
   const seconds = Math.round((performance.now() - began) / 1000);
   const hours = (simulatedMs / HOUR_MS).toFixed(1);
   return `${seconds} s: ${seeds} seeds, ${hours} simulated hours, ${failovers} failovers, ${broken.length} violations`;
@@ -215,7 +214,7 @@ function simulation({ seed, log }: Played, nodes: number | undefined): string {
   return `${printSimulation(simulationOf(seed, nodes), `Seed ${seed}.`)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
 }
 
-/** Prints the smallest scenario found in which the same rule breaks, and the last of its log. */
+/** Prints the smallest scenario found that violates the same rule, and the end of its log. */
 async function show({ seed, violation }: Played, { nodes, shrinkSeconds }: SeedOptions): Promise<void> {
   if (violation === undefined || violation.rule === 'hang') return;
   const end = performance.now() + 1_000 * shrinkSeconds;
@@ -225,7 +224,7 @@ async function show({ seed, violation }: Played, { nodes, shrinkSeconds }: SeedO
     breaks: async (candidate) => (await runSimulation(candidate)).violation?.rule === violation.rule,
   });
   const { violation: last, log } = await runSimulation(small);
-  const title = `Seed ${seed}, made smaller: ${violation.rule} breaks.\n${(last ?? violation).words.split('\n')[0]}`;
+  const title = `Seed ${seed}, shrunk: violates ${violation.rule}.\n${(last ?? violation).words.split('\n')[0]}`;
   console.log(`\n${printSimulation(small, title)}`);
-  console.log(`The last of its log:\n${log.slice(-60).join('\n')}\n`);
+  console.log(`End of the log:\n${log.slice(-60).join('\n')}\n`);
 }

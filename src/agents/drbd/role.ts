@@ -166,10 +166,10 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
  * Whether picketd has already notified the handler that the peer is off, so that no wait is needed. The marker starts
  * with its expiry as an uptime, because a killed daemon leaves it behind and `picket test` runs without a daemon.
  */
-async function isKnownOff({ ports, runFolder }: Operation, name: string): Promise<boolean> {
+async function isKnownOff({ ports, runDirectory }: Operation, name: string): Promise<boolean> {
   const first = async (path: string): Promise<number> =>
     Number.parseFloat(new TextDecoder().decode(await ports.files.read(path).catch(() => undefined)));
-  return (await first('/proc/uptime')) < (await first(`${runFolder}/drbd-off-${name}`));
+  return (await first('/proc/uptime')) < (await first(`${runDirectory}/drbd-off-${name}`));
 }
 
 /** Returns the kernel state of the resource, or undefined if it is not up. */

@@ -1,8 +1,9 @@
 /** Extends the OCF agent IPaddr2 with link monitoring and an optional delay after a stop. */
+
+import { checkBridgePorts } from '#src/agents/carrier.ts';
 import { parseDuration } from '#src/config/duration.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
-import { lookAtPorts } from '../carrier-look.ts';
 import { type Interface, readInterfaces } from '../interfaces.ts';
 import { ipOf } from './addresses.ts';
 import { isOn } from './attribute-kinds.ts';
@@ -73,7 +74,7 @@ async function linkProblem(operation: Operation, found: Interface | undefined): 
   if (found.addresses.some((one) => one.ip === ip && one.refused))
     return `${ip} is disabled because another host on the network of ${found.name} already uses it`;
   if (!found.flags.includes('LOWER_UP')) return `interface ${found.name} has no link`;
-  return lookAtPorts(operation.ports.files, found.name);
+  return checkBridgePorts(operation.ports.files, found.name);
 }
 
 /** Returns the interface that has the address, or undefined if there is none or the query failed. */

@@ -3,7 +3,7 @@
  * Other services may export the same file system, so the locks are released only when its last export stops.
  */
 
-import { failedByHost } from '#src/agents/outcome-messages.ts';
+import { catchHostError } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation } from '../agent.ts';
 import { isWithin, type Mount, readMounts } from './mount-table.ts';
 
@@ -11,11 +11,11 @@ import { isWithin, type Mount, readMounts } from './mount-table.ts';
 const EXPORTS = '/var/lib/nfs/etab';
 
 /** Wraps the agent so that a stop preserves the locks of other exports. */
-export function sparingLocks(agent: Agent): Agent {
+export function preservingLocks(agent: Agent): Agent {
   return {
     ...agent,
     stop: (operation) =>
-      failedByHost(async () => {
+      catchHostError(async () => {
         if (!(await isShared(operation))) return agent.stop(operation);
         const { resource } = operation;
         const attributes = { ...resource.attributes, unlock_on_stop: 'no' };

@@ -6,7 +6,7 @@ import type { Agent, Operation } from '../agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
 /** Wraps the agent so that a withdrawn file system fails both the monitor and the stop immediately. */
-export function noticingWithdrawal(agent: Agent): Agent {
+export function detectingWithdrawal(agent: Agent): Agent {
   return {
     ...agent,
     async monitor(operation, depth) {

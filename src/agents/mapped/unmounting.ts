@@ -7,7 +7,7 @@
  */
 
 import { runProgram } from '#src/agents/environment.ts';
-import { explainOutcome, failedByHost } from '#src/agents/outcome-messages.ts';
+import { catchHostError, explainOutcome } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import { isOn } from './attribute-kinds.ts';
 import { isWithin, type Mount, readMounts } from './mount-table.ts';
@@ -23,7 +23,7 @@ export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
   return {
     ...agent,
     stop: (operation) =>
-      failedByHost(async () => {
+      catchHostError(async () => {
         const { clock } = operation.ports;
         const end = clock.now() + operation.timeout;
         const left = (): Operation => ({ ...operation, timeout: Math.max(end - clock.now(), 1) });

@@ -202,7 +202,7 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
   if (Number(text('migrate_bandwidth')) < 0)
     findings.push(wrong('migrate_bandwidth', 'migrate_bandwidth must be a positive number of MiB/s'));
   const libvirt = hypervisorUri(attributes);
-  const idle = libvirt === undefined ? [] : idleAttributes(attributes, libvirt);
+  const idle = libvirt === undefined ? [] : unsupportedAttributes(attributes, libvirt);
   return [
     ...findings,
     ...reviewMigrateOptions(attributes),
@@ -211,7 +211,7 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
 }
 
 /** Returns the configured attributes that the URI's driver does not support, with the reasons. */
-export function idleAttributes(
+export function unsupportedAttributes(
   attributes: Readonly<Record<string, string>>,
   uri: string,
 ): readonly { readonly name: string; readonly why: string }[] {

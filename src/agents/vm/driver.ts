@@ -17,7 +17,7 @@ export interface Driver {
   /** Unsupported attributes, with the reasons. libvirt refuses a migration that requests one of them. */
   readonly lacks: Readonly<Partial<Record<DriverAttribute, string>>>;
   /** Whether a job reports its type and progress. */
-  readonly tellsProgress: boolean;
+  readonly reportsProgress: boolean;
   /** Whether a migration can be canceled. If not, it continues even after its caller has given up. */
   readonly cancels: boolean;
   /**
@@ -30,7 +30,7 @@ export interface Driver {
   /** Whether a start can discard saved memory (`--force-boot`). */
   readonly forcesBoot: boolean;
   /** Whether the QEMU monitor and the guest agent can be queried. */
-  readonly asksInside: boolean;
+  readonly hasMonitor: boolean;
   /** Whether guests and their memory belong to the hypervisor, instead of being host processes. */
   readonly ownsGuests: boolean;
 }
@@ -38,11 +38,11 @@ export interface Driver {
 const QEMU: Driver = {
   uriOf: (transport, host) => remote('qemu', transport, host, 'system'),
   lacks: {},
-  tellsProgress: true,
+  reportsProgress: true,
   cancels: true,
   finalStates: true,
   forcesBoot: true,
-  asksInside: true,
+  hasMonitor: true,
   ownsGuests: false,
 };
 
@@ -55,20 +55,20 @@ const XEN: Driver = {
     postcopy: 'Xen does not support post-copy',
     snapshot: 'under Xen, Picket cannot detect whether the guest has run since its memory was saved',
   },
-  tellsProgress: false,
+  reportsProgress: false,
   cancels: false,
   finalStates: false,
   // xen-xm covers the older disk syntax.
   ownFiles: { folder: '/etc/xen', formats: ['xen-xl', 'xen-xm'] },
   forcesBoot: false,
-  asksInside: false,
+  hasMonitor: false,
   ownsGuests: true,
 };
 
 /** Returns the driver for a URI. An unknown driver is treated like QEMU, without the monitor and guest agent. */
 export function driverOf(uri: string): Driver {
   if (uri.startsWith('xen')) return XEN;
-  return uri.startsWith('qemu') ? QEMU : { ...QEMU, asksInside: false };
+  return uri.startsWith('qemu') ? QEMU : { ...QEMU, hasMonitor: false };
 }
 
 /** no_tty makes ssh fail instead of prompting for a password. */

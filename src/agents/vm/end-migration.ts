@@ -3,7 +3,7 @@
  * a guest that runs here now could run elsewhere a moment later. A probe of the source is valid only after this step.
  */
 import type { Millis } from '#src/host/ports.ts';
-import { type Guest, openGuest, type Sight } from './guest.ts';
+import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isBusy, isOutgoing } from './job-info.ts';
 
 /**
@@ -44,7 +44,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
       return 'none';
     }
     const abort = await guest.call(['domjobabort', guest.name]);
-    if (abort.kind === 'refused' && isFollowed(await guest.look())) return 'post-copy';
+    if (abort.kind === 'refused' && isInPostCopy(await guest.look())) return 'post-copy';
     if (abort.kind === 'done' && !accepted) {
       accepted = true;
       calmSince = ports.clock.now();
@@ -77,7 +77,7 @@ const MAY_BE_MIGRATING: MigrationEnd = {
  * Whether the guest already runs on the target. libvirt uses one error code for all refusals to cancel a migration, so
  * only the guest's state identifies this case.
  */
-export function isFollowed(observation: Sight): boolean {
+export function isInPostCopy(observation: Observation): boolean {
   return (
     observation.kind === 'known' &&
     observation.domain.state === 'paused' &&

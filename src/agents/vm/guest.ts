@@ -12,7 +12,7 @@ import { readHandoverNote } from './handover-note.ts';
 import { isBusy } from './job-info.ts';
 import { hypervisorUri } from './settings.ts';
 
-export type Sight =
+export type Observation =
   | { readonly kind: 'known'; readonly domain: GuestState }
   /** libvirt responded, and the guest is not defined. */
   | { readonly kind: 'absent' }
@@ -27,7 +27,7 @@ export interface Guest {
   /** Time until the operation's deadline. */
   left(): Millis;
   cancelled(): boolean;
-  look(): Promise<Sight>;
+  look(): Promise<Observation>;
   /** Runs `virsh ARGS` for at most `limit` ms (default 10 s), within the deadline. `input` is sent to /dev/stdin. */
   call(args: readonly string[], limit?: Millis, input?: string): Promise<Answer>;
   /** Sleeps, but returns early at the deadline or on cancellation. */
@@ -64,7 +64,7 @@ export async function openGuest(operation: Operation): Promise<Guest> {
 }
 
 /** Whether this host has the guest itself, running or paused by an operator. */
-export function isHere(observation: Sight): boolean {
+export function isHere(observation: Observation): boolean {
   return observation.kind === 'known' && ['running', 'suspended'].includes(kindOf(observation.domain));
 }
 
@@ -77,14 +77,14 @@ export async function connectionOf({ resource, ports }: Operation): Promise<stri
  * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the
  * source may have continued to run, so nothing may resume it.
  */
-async function markUnaccepted(operation: Operation, observation: Sight): Promise<Sight> {
+async function markUnaccepted(operation: Operation, observation: Observation): Promise<Observation> {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return observation;
   if (!['suspended', 'held'].includes(kindOf(observation.domain))) return observation;
   const isCopy = (await readHandoverNote(operation))?.role === 'target';
   return isCopy ? { kind: 'known', domain: { ...observation.domain, kind: 'copy' } } : observation;
 }
 
-async function queryState(guest: Guest): Promise<Sight> {
+async function queryState(guest: Guest): Promise<Observation> {
   return toObservation(await guest.call(['domstate', '--reason', guest.name]), guest.name);
 }
 
@@ -92,7 +92,7 @@ async function queryState(guest: Guest): Promise<Sight> {
  * Queries a guest whose driver may report it as off or paused while a job is still running. The state is reliable if
  * two queries agree and no job is found between them.
  */
-async function queryStableState(guest: Guest): Promise<Sight> {
+async function queryStableState(guest: Guest): Promise<Observation> {
   for (let observation = await queryState(guest); ; ) {
     if (observation.kind !== 'known' || kindOf(observation.domain) === 'running') return observation;
     const { domain } = observation;
@@ -116,7 +116,7 @@ async function isStalePause({ driver, name, operation }: Guest, { state }: Guest
   return (await xenDomain(operation.ports.commands, name)) === 'runs';
 }
 
-function toObservation(answer: Answer, name: string): Sight {
+function toObservation(answer: Answer, name: string): Observation {
   if (isAmbiguous(name)) {
     const words = `virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`;
     return { kind: 'silent', words, missing: false };
@@ -138,7 +138,7 @@ function toObservation(answer: Answer, name: string): Sight {
 }
 
 /** Retries for up to `within` ms while libvirt does not respond, because it may be restarting. */
-export async function lookPatiently(guest: Guest, within: Millis): Promise<Sight> {
+export async function queryWithRetry(guest: Guest, within: Millis): Promise<Observation> {
   const { clock } = guest.operation.ports;
   const end = clock.now() + within;
   for (;;) {

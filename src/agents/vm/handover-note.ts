@@ -14,7 +14,7 @@ export type HandoverNote =
    */
   | { readonly role: 'source'; readonly guest: Handover; readonly gone?: true };
 
-type Place = Pick<Operation, 'runFolder' | 'resource' | 'ports'>;
+type Place = Pick<Operation, 'runDirectory' | 'resource' | 'ports'>;
 
 export async function readHandoverNote(place: Place): Promise<HandoverNote | undefined> {
   const data = await place.ports.files.read(pathOf(place));
@@ -23,7 +23,7 @@ export async function readHandoverNote(place: Place): Promise<HandoverNote | und
 
 export async function writeHandoverNote(place: Place, note: HandoverNote): Promise<void> {
   const { files } = place.ports;
-  await files.makeFolder(`${place.runFolder}/handovers`, 0o755);
+  await files.makeDirectory(`${place.runDirectory}/handovers`, 0o755);
   await files.writeDurably(pathOf(place), new TextEncoder().encode(JSON.stringify(note)));
 }
 
@@ -31,6 +31,6 @@ export function removeHandoverNote(place: Place): Promise<void> {
   return place.ports.files.remove(pathOf(place));
 }
 
-function pathOf({ runFolder, resource }: Place): string {
-  return `${runFolder}/handovers/${instanceName('vm:', resource.name)}`;
+function pathOf({ runDirectory, resource }: Place): string {
+  return `${runDirectory}/handovers/${instanceName('vm:', resource.name)}`;
 }

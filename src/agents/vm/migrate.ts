@@ -6,7 +6,7 @@
  * complete guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
  */
 
-import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
+import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -92,7 +92,7 @@ async function isUnreachable(
   if (answer.kind !== 'refused' || ended !== undefined || hasSent) return false;
   // libvirt has no error number for this case.
   if (isUnreached(answer.stderr)) return true;
-  return guest.driver.tellsProgress && !guest.cancelled() && !(await answers(guest, route));
+  return guest.driver.reportsProgress && !guest.cancelled() && !(await answers(guest, route));
 }
 
 /** Waits until both hosts have cleaned up. An error message does not prove that an attempt left nothing behind. */
@@ -149,10 +149,10 @@ export async function discardOnTarget(guest: Guest, target: MigrationTarget): Pr
 
 function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {
   if (answer.kind === 'done') return { ok: true };
-  if (goesOn !== undefined) return outOfTime(ended === undefined ? goesOn : `${ended}; ${goesOn}`);
+  if (goesOn !== undefined) return timedOutResult(ended === undefined ? goesOn : `${ended}; ${goesOn}`);
   if (ended !== undefined) return failed(ended);
   if (answer.kind === 'refused') return failed(migrationText(answer));
   return answer.missing
     ? failed(answer.words)
-    : outOfTime(`${answer.words}; the migration may still be in progress`);
+    : timedOutResult(`${answer.words}; the migration may still be in progress`);
 }

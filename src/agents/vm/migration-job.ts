@@ -3,7 +3,7 @@ import { type Millis, pause } from '#src/host/ports.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { MigrationProgress } from '../agent.ts';
 import { durationText } from '../attributes.ts';
-import { endMigration, isFollowed, type MigrationEnd, uncancelled } from './end-migration.ts';
+import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';
 import { migrateArguments, type Route } from './migrate-command.ts';
@@ -101,7 +101,7 @@ export async function runMigration(
  */
 async function switchOver(guest: Guest): Promise<boolean> {
   await guest.call(['migrate-postcopy', guest.name]);
-  return isFollowed(await guest.look());
+  return isInPostCopy(await guest.look());
 }
 
 function describeEnd(end: MigrationEnd): string | undefined {

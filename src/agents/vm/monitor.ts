@@ -1,13 +1,13 @@
 /** Monitors a guest through libvirt. Depth 10 also checks QEMU, the status program and the guest agent. */
 import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { isOutOfTurn } from '#src/libvirt/refusal.ts';
+import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
-import { type Guest, isHere, openGuest, type Sight } from './guest.ts';
+import { type Guest, isHere, type Observation, openGuest } from './guest.ts';
 import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { discardOnTarget, resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
@@ -74,7 +74,7 @@ async function endHandover(guest: Guest): Promise<void> {
 }
 
 /** Queries only libvirt, because this runs periodically for every guest that belongs to another node. */
-function judgePassively(guest: Guest, observation: Sight): MonitorResult {
+function judgePassively(guest: Guest, observation: Observation): MonitorResult {
   if (observation.kind === 'known') return judgeKnown(guest, observation.domain);
   return observation.kind === 'absent'
     ? { status: 'not-running', reason: '' }
@@ -82,16 +82,16 @@ function judgePassively(guest: Guest, observation: Sight): MonitorResult {
 }
 
 /** Whether a retry may be conclusive, because libvirt may be starting up or about to finish a job. */
-function isTransient(guest: Guest, observation: Sight): boolean {
+function isTransient(guest: Guest, observation: Observation): boolean {
   if (guest.cancelled() || guest.left() <= guest.operation.timeout / 2) return false;
   return observation.kind === 'silent' ? !observation.missing : isBusy(observation);
 }
 
-function isBusy(observation: Sight): boolean {
+function isBusy(observation: Observation): boolean {
   return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
 }
 
-async function judge(guest: Guest, observation: Sight): Promise<MonitorResult> {
+async function judge(guest: Guest, observation: Observation): Promise<MonitorResult> {
   switch (observation.kind) {
     case 'known':
       if (guest.operation.probe === true && isHere(observation)) return judgeStaying(guest);
@@ -193,7 +193,7 @@ async function withoutLibvirt(guest: Guest, message: string): Promise<MonitorRes
 
 /** Sends a query that goes through the QEMU monitor. Unlike `qemu-monitor-command`, it does not taint the guest. */
 async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
-  if (!guest.driver.asksInside) return undefined;
+  if (!guest.driver.hasMonitor) return undefined;
   // Half of the time is reserved for querying libvirt afterward.
   const limit = Math.min(QEMU_MS, guest.left() / 2);
   const answer = await guest.call(['domstats', '--iothread', guest.name], limit);
@@ -202,7 +202,7 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   // The guest or libvirt may have exited during the query.
   if (after.status !== 'running') return after;
   if (answer.kind === 'silent' && !answer.late) return { status: 'degraded', reason: answer.words };
-  if (answer.kind === 'refused' && !isOutOfTurn(answer)) return undefined;
+  if (answer.kind === 'refused' && !isJobLockTimeout(answer)) return undefined;
   const busy = await busyWith(guest);
   if (busy !== undefined)
     return {
@@ -224,7 +224,7 @@ async function checkProgram(operation: Operation): Promise<MonitorResult | undef
 
 /** Checks the guest agent if it is connected. A stopped agent does not imply that the guest is unhealthy. */
 async function checkAgent(guest: Guest): Promise<MonitorResult | undefined> {
-  if (!guest.driver.asksInside) return undefined;
+  if (!guest.driver.hasMonitor) return undefined;
   const live = await guest.call(['dumpxml', guest.name]);
   if (live.kind !== 'done' || parseDomain(live.stdout)?.agent !== 'connected') return undefined;
   // libvirt waits up to 5 s for the agent.

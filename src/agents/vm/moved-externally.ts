@@ -5,7 +5,7 @@
 import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { instanceName } from '../instance.ts';
 import { kindOf } from './domain-state.ts';
-import type { Sight } from './guest.ts';
+import type { Observation } from './guest.ts';
 
 /** Contains the frozen phrase from wire/released-phrases.ts, which would otherwise be appended. */
 export const MOVED_EXTERNALLY =
@@ -38,7 +38,7 @@ export function createResidents(): Residents {
     const { files } = operation.ports;
     const path = noteOf(operation);
     try {
-      await files.makeFolder(path.slice(0, path.lastIndexOf('/')), 0o755);
+      await files.makeDirectory(path.slice(0, path.lastIndexOf('/')), 0o755);
       await files.writeDurably(path, new Uint8Array());
     } catch {
       // This daemon still has the record in memory.
@@ -70,11 +70,11 @@ export function createResidents(): Residents {
 }
 
 /** The record is an empty file in the run directory, which, like the guest, does not survive a reboot. */
-function noteOf({ runFolder, resource }: Pick<Operation, 'runFolder' | 'resource'>): string {
-  return `${runFolder}/running-guests/${instanceName('vm:', resource.name)}`;
+function noteOf({ runDirectory, resource }: Pick<Operation, 'runDirectory' | 'resource'>): string {
+  return `${runDirectory}/running-guests/${instanceName('vm:', resource.name)}`;
 }
 
-export function isMovedExternally(observation: Sight): boolean {
+export function isMovedExternally(observation: Observation): boolean {
   return (
     observation.kind === 'known' &&
     kindOf(observation.domain) === 'off' &&

@@ -7,7 +7,7 @@ import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { findDefinition } from './definition.ts';
 import { kindOf, stateText } from './domain-state.ts';
-import { type Guest, lookPatiently, openGuest } from './guest.ts';
+import { type Guest, openGuest, queryWithRetry } from './guest.ts';
 import { removeHandoverNote, writeHandoverNote } from './handover-note.ts';
 import { guestSettings } from './settings.ts';
 
@@ -36,7 +36,7 @@ export async function prepareGuest(operation: Operation): Promise<OperationResul
 async function removeLeftovers(guest: Guest): Promise<string | undefined> {
   const { clock } = guest.operation.ports;
   const end = clock.now() + COPY_MS;
-  let observation = await lookPatiently(guest, LIBVIRT_MS);
+  let observation = await queryWithRetry(guest, LIBVIRT_MS);
   for (;;) {
     if (observation.kind === 'silent') return observation.words;
     if (observation.kind === 'absent') return undefined;

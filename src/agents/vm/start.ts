@@ -1,13 +1,13 @@
 /** Starts a guest. The start succeeds only once libvirt reports the guest as running. */
 
-import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
+import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isActive } from '#src/libvirt/refusal.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { defineGuest } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
-import { type Guest, lookPatiently, openGuest, type Sight } from './guest.ts';
+import { type Guest, type Observation, openGuest, queryWithRetry } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { restoreGuest } from './saved-guest.ts';
 import { guestSettings } from './settings.ts';
@@ -24,7 +24,7 @@ const POLL_MS: Millis = 200;
 
 export async function startGuest(operation: Operation): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const first = await afterMigration(guest, await lookPatiently(guest, LIBVIRT_MS));
+  const first = await afterMigration(guest, await queryWithRetry(guest, LIBVIRT_MS));
   const observation = typeof first === 'string' ? first : await clearObstacles(guest, first);
   if (typeof observation === 'string') return failed(observation);
   await removeHandoverNote(operation);
@@ -33,7 +33,7 @@ export async function startGuest(operation: Operation): Promise<OperationResult>
       (await strayGuest(guest)) ??
       (await defineGuest(guest, observation.kind === 'known')) ??
       (guest.cancelled() ? 'canceled' : ((await restoreGuest(guest)) ?? (await boot(guest))));
-    if (typeof why === 'string') return guest.left() <= 0 ? outOfTime(why) : failed(why);
+    if (typeof why === 'string') return guest.left() <= 0 ? timedOutResult(why) : failed(why);
     const running = await untilRunning(guest);
     if (!running.ok) return running;
   }
@@ -41,7 +41,7 @@ export async function startGuest(operation: Operation): Promise<OperationResult>
 }
 
 /** Returns the state after aborting any outgoing migration, or an error if the guest may be running elsewhere. */
-async function afterMigration(guest: Guest, observation: Sight): Promise<Sight | string> {
+async function afterMigration(guest: Guest, observation: Observation): Promise<Observation | string> {
   if (!isRunning(observation)) return observation;
   const end = await endMigration(guest);
   if (typeof end === 'object') return end.why;
@@ -51,7 +51,7 @@ async function afterMigration(guest: Guest, observation: Sight): Promise<Sight |
 }
 
 /** Removes obstacles to a start, so that the guest is either running or off. Returns an error message on failure. */
-async function clearObstacles(guest: Guest, observation: Sight): Promise<Sight | string> {
+async function clearObstacles(guest: Guest, observation: Observation): Promise<Observation | string> {
   const { log, ports } = guest.operation;
   const began = ports.clock.now();
   for (let now = observation; ; now = await guest.look()) {
@@ -78,7 +78,7 @@ async function clearObstacles(guest: Guest, observation: Sight): Promise<Sight |
   }
 }
 
-function isRunning(observation: Sight): boolean {
+function isRunning(observation: Observation): boolean {
   return observation.kind === 'known' && kindOf(observation.domain) === 'running';
 }
 
@@ -108,7 +108,7 @@ async function untilRunning(guest: Guest): Promise<OperationResult> {
     const observation = await guest.look();
     if (isRunning(observation)) return { ok: true };
     const description = describeFailure(observation);
-    if (guest.left() <= 0) return outOfTime(description);
+    if (guest.left() <= 0) return timedOutResult(description);
     if (guest.cancelled()) return failed('canceled');
     const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
     if (observation.kind === 'absent' || kind === 'off' || kind === 'halted') return failed(description);
@@ -116,7 +116,7 @@ async function untilRunning(guest: Guest): Promise<OperationResult> {
   }
 }
 
-function describeFailure(observation: Sight): string {
+function describeFailure(observation: Observation): string {
   switch (observation.kind) {
     case 'known':
       return `the guest is not running after it was started: ${stateText(observation.domain)}`;
@@ -135,7 +135,8 @@ async function untilHealthy(guest: Guest): Promise<OperationResult> {
     const why = await runStatusProgram(guest.operation, statusProgram, guest.left());
     if (why === undefined) return { ok: true };
     if (guest.cancelled()) return failed('canceled');
-    if (guest.left() <= PROGRAM_PAUSE_MS) return outOfTime(`the guest is running but not healthy: ${why}`);
+    if (guest.left() <= PROGRAM_PAUSE_MS)
+      return timedOutResult(`the guest is running but not healthy: ${why}`);
     await guest.wait(PROGRAM_PAUSE_MS);
     const observation = await guest.look();
     if (

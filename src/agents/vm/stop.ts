@@ -2,13 +2,13 @@
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { durationText } from '#src/agents/attributes.ts';
-import { failed, outOfTime } from '#src/agents/outcome-messages.ts';
+import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { isAbsent, isOff, isOutOfTurn } from '#src/libvirt/refusal.ts';
+import { isAbsent, isJobLockTimeout, isOff } from '#src/libvirt/refusal.ts';
 import { busyWith } from './busy.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
-import { type Guest, openGuest, type Sight } from './guest.ts';
+import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isMovedExternally, MOVED_EXTERNALLY } from './moved-externally.ts';
 import { findQemu } from './qemu-process.ts';
 import { saveGuest } from './saved-guest.ts';
@@ -56,7 +56,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     const over = await conclude(guest, observation);
     if (over?.ok === true && !seen && (await mayBegin(guest, observation))) {
       if (guest.left() > 0) continue;
-      return outOfTime('the guest is off, but libvirt did not confirm that no start is pending');
+      return timedOutResult('the guest is off, but libvirt did not confirm that no start is pending');
     }
     if (over !== undefined) return over;
     const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
@@ -98,19 +98,19 @@ function timeBeforeDestroy(guest: Guest): Millis {
  * Whether a guest that is off may still start. libvirt keeps an abandoned start request queued invisibly behind other
  * jobs. A power button press waits in the same queue, so nothing is left ahead of the second press.
  */
-async function mayBegin(guest: Guest, observation: Sight): Promise<boolean> {
+async function mayBegin(guest: Guest, observation: Observation): Promise<boolean> {
   if (observation.kind !== 'known') return false;
   for (const _press of [1, 2]) {
     const answer = await guest.call(['shutdown', guest.name], JOB_LOCK_MS);
     if (answer.kind !== 'refused') return true;
     // Any request queued before the press has also timed out by now.
-    if (isOutOfTurn(answer)) return false;
+    if (isJobLockTimeout(answer)) return false;
     if (!isOff(answer) && !isAbsent(answer)) return true;
   }
   return false;
 }
 
-async function conclude(guest: Guest, observation: Sight): Promise<OperationResult | undefined> {
+async function conclude(guest: Guest, observation: Observation): Promise<OperationResult | undefined> {
   switch (observation.kind) {
     case 'absent':
       return stopped(guest);
@@ -122,7 +122,7 @@ async function conclude(guest: Guest, observation: Sight): Promise<OperationResu
           ? judgeState(observation.domain, guest.name).reason
           : `the guest is still ${state}`;
       if (guest.cancelled()) return failed(`canceled; ${description}`);
-      return guest.left() <= 0 ? outOfTime(description) : undefined;
+      return guest.left() <= 0 ? timedOutResult(description) : undefined;
     }
     case 'silent': {
       if (isLocalQemu(guest.uri) && (await findQemu(guest.operation.ports.files, guest.name)).kind === 'gone')
@@ -130,13 +130,13 @@ async function conclude(guest: Guest, observation: Sight): Promise<OperationResu
       if (guest.cancelled()) return failed(`canceled; ${observation.words}`);
       if (observation.missing) return failed(observation.words);
       return guest.left() <= 0
-        ? outOfTime(`cannot determine whether the guest has stopped: ${observation.words}`)
+        ? timedOutResult(`cannot determine whether the guest has stopped: ${observation.words}`)
         : undefined;
     }
   }
 }
 
-function noKillMessage(observation: Sight, { shutdownTimeout }: GuestSettings): string {
+function noKillMessage(observation: Observation, { shutdownTimeout }: GuestSettings): string {
   const description = observation.kind === 'known' ? stateText(observation.domain) : '';
   return `the guest is ${description} after ${durationText(shutdownTimeout)}, and no_kill prevents destroying it`;
 }
@@ -164,9 +164,9 @@ function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButt
    * press must be sent directly to QEMU.
    */
   async function pressNow(left: Millis): Promise<void> {
-    const { asksInside } = guest.driver;
-    const busy = asksInside && Boolean(await busyWith(guest));
-    const plain = asksInside && presses < 2;
+    const { hasMonitor } = guest.driver;
+    const busy = hasMonitor && Boolean(await busyWith(guest));
+    const plain = hasMonitor && presses < 2;
     const press = ['shutdown', guest.name, ...(plain ? ['--mode', 'acpi'] : [])];
     const answer = await guest.call(
       busy ? ['qemu-monitor-command', guest.name, '{"execute":"system_powerdown"}'] : press,

@@ -2,13 +2,13 @@
 
 import type { Agent, AgentTiming, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
 import { durationOf } from '#src/agents/attributes.ts';
-import { failed, failedByHost } from '#src/agents/outcome-messages.ts';
+import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
 import type { Cancel } from '#src/host/ports.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { kindOf } from './domain-state.ts';
-import { connectionOf, openGuest, type Sight } from './guest.ts';
+import { connectionOf, type Observation, openGuest } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
@@ -45,20 +45,20 @@ export function createVmAgent(): Agent {
     timing: TIMING,
     async start(operation) {
       await residents.forget(operation);
-      const result = await failedByHost(() => startGuest(operation));
+      const result = await catchHostError(() => startGuest(operation));
       if (result.ok) await residents.note(operation);
       return result;
     },
-    stop: (operation) => failedByHost(async () => stopGuest(operation, await residents.has(operation))),
+    stop: (operation) => catchHostError(async () => stopGuest(operation, await residents.has(operation))),
     monitor: async (operation, depth) => residents.judge(operation, await monitorGuest(operation, depth)),
     watch: createGuestWatch(),
     migration: {
-      prepare: (operation) => failedByHost(() => prepareGuest(operation)),
+      prepare: (operation) => catchHostError(() => prepareGuest(operation)),
       async migrate(operation, target, progress) {
         await residents.forget(operation);
-        return failedByHost(() => migrateGuest(operation, target, progress));
+        return catchHostError(() => migrateGuest(operation, target, progress));
       },
-      control: (operation, action) => failedByHost(() => controlGuest(operation, action)),
+      control: (operation, action) => catchHostError(() => controlGuest(operation, action)),
       timeout: migrationTimeout,
     },
     timingOf: async (operation) => timingOf(operation),
@@ -88,7 +88,7 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
 }
 
 /** libvirt ends the other kinds of pause automatically. */
-function isPaused(observation: Sight): boolean {
+function isPaused(observation: Observation): boolean {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return false;
   return ['suspended', 'held'].includes(kindOf(observation.domain));
 }

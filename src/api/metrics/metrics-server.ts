@@ -3,9 +3,9 @@
  * authentication, so every client that can reach the address can read the metrics.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { limitClients } from '#src/api/client-limit.ts';
 import type { Address, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { ReadControl } from '../operations.ts';
-import { limitClients } from '../places.ts';
 import { METRICS_TYPE } from './exposition.ts';
 import { renderMetrics } from './metrics.ts';
 

@@ -1,7 +1,7 @@
 /** Renders the response to `GET /metrics`, which is the same on the Unix sockets and over TCP. */
 import type { ReadControl } from '#src/api/operations.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
+import { EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 import { type Metric, metric, metricsText, up } from './exposition.ts';
 import { statusMetrics } from './status-metrics.ts';
 

@@ -9,7 +9,7 @@ import type {
   StatusDocument,
   TimingStatus,
 } from '#src/api/types/status.ts';
-import { METRICS } from './catalogue.ts';
+import { METRICS } from './catalog.ts';
 import { type Metric, metric, type Sample, seconds, stateSamples } from './exposition.ts';
 
 const FENCE_STATES = METRICS.last_fence_state.labels.state;

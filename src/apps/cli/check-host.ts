@@ -12,7 +12,7 @@ import { checkHost } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
 import { readHostname } from './hostname.ts';
-import { RUN_FOLDER } from './test-run.ts';
+import { RUN_DIRECTORY } from './test-run.ts';
 
 export interface HostFindings {
   /** This host's node name, or undefined if the host is not in the file. */
@@ -28,7 +28,7 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   const ports = { clock: createClock(), commands: createCommands(), files };
   const { nodes } = read.config;
   const hostname = await readHostname(files);
-  const journal = await files.read(`${RUN_FOLDER}/operations.json`).then(parseJournal, String);
+  const journal = await files.read(`${RUN_DIRECTORY}/operations.json`).then(parseJournal, String);
   const named = nodeOfHost(nodes, hostname);
   const kernel = createKernel();
   const addressed = nodes.find(({ addresses }) =>
@@ -45,7 +45,7 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
       // Without the daemon's journal, a service address on this host may simply mean that the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },
-    { ports, agents, runFolder: RUN_FOLDER, unnoted: (service) => unnoted.has(service) },
+    { ports, agents, runDirectory: RUN_DIRECTORY, unnoted: (service) => unnoted.has(service) },
     TIMEOUT_MS,
   );
   const unnamed = isOwn && self === undefined ? notNamed(read, hostname, addressed) : [];

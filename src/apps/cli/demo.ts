@@ -12,17 +12,17 @@ import { type Cluster, prepareCluster } from './demo/cluster.ts';
 import { DEMO_CLUSTER, NODES, SERVICES } from './demo/demo-cluster.ts';
 import {
   DYING,
+  demoUsageHints,
   endingTable,
   endingText,
   FORMING,
-  lookAround,
   OPENING,
   RETURNING,
 } from './demo/explanations.ts';
 import type { LocalNode } from './demo/node.ts';
 import { type Observer, observe } from './demo/observer.ts';
 import { outcome, poweredOn, startOn } from './demo/outcome.ts';
-import { type Storyteller, storyteller } from './demo/storyteller.ts';
+import { createDemoPrinter, type DemoPrinter } from './demo/printer.ts';
 import { CliError } from './run.ts';
 import { palette, print, width } from './terminal.ts';
 
@@ -77,7 +77,7 @@ async function runDemo(options: DemoOptions): Promise<number> {
   const clock = createClock();
   const cluster = await prepareCluster(DEMO_CLUSTER, { clock, random: createRandom() });
   const observer = observe(clock);
-  const teller = storyteller({ clock, print, paint: palette(), width: width(), nodes: NODES });
+  const teller = createDemoPrinter({ clock, print, paint: palette(), width: width(), nodes: NODES });
   observer.onSeen(teller.hear);
   const interrupted = new Promise<number>((resolve) => {
     process.once('SIGINT', () => resolve(130));
@@ -99,7 +99,7 @@ interface Stage {
   readonly clock: Clock;
   readonly cluster: Cluster;
   readonly observer: Observer;
-  readonly teller: Storyteller;
+  readonly teller: DemoPrinter;
 }
 
 async function runScenario(stage: Stage, options: DemoOptions): Promise<number> {
@@ -147,7 +147,7 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   for (const line of endingTable(status, result, SERVICES)) print(line);
   print('');
   teller.say(endingText(result));
-  if (options.keep) print(lookAround(cluster.nodes));
+  if (options.keep) print(demoUsageHints(cluster.nodes));
   if (options.json) print(JSON.stringify(result));
   if (!options.keep) return result.ok ? 0 : 1;
 

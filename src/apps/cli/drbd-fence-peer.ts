@@ -86,7 +86,7 @@ async function saveRequest(path: string, call: object): Promise<void> {
   const files = createFiles();
   const name = encodeURIComponent(JSON.stringify(call)).slice(0, 100);
   try {
-    await files.makeFolder(directory, 0o755);
+    await files.makeDirectory(directory, 0o755);
     const data = new TextEncoder().encode(JSON.stringify(call));
     await files.writeDurably(`${directory}/drbd-call-${name}.json`, data, 0o600);
   } catch (error) {

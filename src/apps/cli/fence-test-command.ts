@@ -3,7 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { took } from '#src/config/lengths-of-time.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { requireNode } from './given-node.ts';
 import { palette, print, printError, width } from './terminal.ts';
@@ -33,8 +33,8 @@ async function test(
   try {
     status = await client.status();
   } catch (error) {
-    const { testAlone } = await import('./setup/test-alone.ts');
-    const found = await testAlone(error, wanted);
+    const { testWithoutDaemon } = await import('./setup/test-without-daemon.ts');
+    const found = await testWithoutDaemon(error, wanted);
     if (found === undefined) throw error;
     output('picketd is not running, so the devices were tested only from this host. No node was fenced');
     return found;

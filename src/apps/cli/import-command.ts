@@ -180,7 +180,7 @@ function names(created: readonly NewFile[]): string {
 }
 
 async function write(files: Files, { path, text, mode }: NewFile): Promise<void> {
-  await files.makeFolder(dirname(path), 0o700);
+  await files.makeDirectory(dirname(path), 0o700);
   await files.writeDurably(path, new TextEncoder().encode(text), mode);
 }
 

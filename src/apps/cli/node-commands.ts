@@ -5,11 +5,11 @@ import { confirmDownWarning, fenceWarning } from './at-stake.ts';
 import { requireNode } from './given-node.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
-import { type OrderOptions, report } from './service-command.ts';
+import { type OutputOptions, report } from './service-command.ts';
 import { printError } from './terminal.ts';
 import { user } from './user.ts';
 
-export interface AskOptions extends OrderOptions {
+export interface AskOptions extends OutputOptions {
   readonly yes?: boolean;
 }
 

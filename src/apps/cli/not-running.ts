@@ -15,14 +15,14 @@ const LARGE_PART = 0.04;
 export async function withCause(error: unknown): Promise<unknown> {
   if (!(error instanceof ControlError) || error.kind !== 'no-daemon' || process.getuid?.() !== 0)
     return error;
-  const { lastEndHere } = await import('./doctor/host.ts');
-  const [{ kind, message, problem, code }, end] = await Promise.all([withObstacle(error), lastEndHere()]);
+  const { lastExitHere } = await import('./doctor/host.ts');
+  const [{ kind, message, problem, code }, end] = await Promise.all([withObstacle(error), lastExitHere()]);
   return new ControlError(kind, end === undefined ? message : `${message}. ${end}`, problem, code);
 }
 
 async function withObstacle(error: ControlError): Promise<ControlError> {
-  const { findAlone } = await import('./doctor/alone.ts');
-  const findings = await findAlone(error, createClock().wall());
+  const { findWithoutDaemon } = await import('./doctor/without-daemon.ts');
+  const findings = await findWithoutDaemon(error, createClock().wall());
   // Findings after the daemon's own finding do not prevent it from starting.
   const before = findings.slice(
     0,

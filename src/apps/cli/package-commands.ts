@@ -31,13 +31,13 @@ async function mayLeave(client: ControlClient): Promise<number> {
   const status = await client.status().catch((error: unknown) => {
     throw error instanceof ControlError ? new CliError(error.message, 3) : error;
   });
-  const reasons = whatStays(status);
+  const reasons = leaveBlockers(status);
   for (const reason of reasons) print(oneLine(reason));
   return reasons.length === 0 ? 0 : 1;
 }
 
 /** The services that cannot leave this node without an operator, each with its remedy. */
-export function whatStays({
+export function leaveBlockers({
   node,
   services,
   maintenance,

@@ -10,11 +10,11 @@ import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
-import { type OrderOptions, report } from './service-command.ts';
+import { type OutputOptions, report } from './service-command.ts';
 import { print, printError } from './terminal.ts';
 import { user } from './user.ts';
 
-export interface RebootOptions extends OrderOptions {
+export interface RebootOptions extends OutputOptions {
   readonly wait?: boolean;
   readonly stop?: boolean;
   /** The duration as entered, such as `20min`. */

@@ -5,11 +5,11 @@ import type { RestrictCommand } from '#src/api/types/commands.ts';
 import { nodeAsNamed } from './given-node.ts';
 import { withProgress } from './progress.ts';
 import type { RebootOptions } from './reboot-command.ts';
-import { type OrderOptions, report } from './service-command.ts';
+import { type OutputOptions, report } from './service-command.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { user } from './user.ts';
 
-interface StandbyOptions extends OrderOptions {
+interface StandbyOptions extends OutputOptions {
   readonly wait?: boolean;
   readonly stop?: boolean;
 }
@@ -50,7 +50,7 @@ export function declareRestrict(program: Command, end: End): void {
     'online node2',
   )
     .alias('unstandby')
-    .action(async (node: string, options: OrderOptions, command: Command) => {
+    .action(async (node: string, options: OutputOptions, command: Command) => {
       await end(command, async (client) => {
         const named = await nodeAsNamed(client, node);
         return sendDirective(client, { verb: 'online', node: named }, named, options);
@@ -61,14 +61,14 @@ export function declareRestrict(program: Command, end: End): void {
     ['lock', 'prevent services from starting until unlock'],
     ['unlock', 'end the lock and start the waiting services'],
   ] as const) {
-    subcommand(program, verb, summary, verb).action((options: OrderOptions, command: Command) =>
+    subcommand(program, verb, summary, verb).action((options: OutputOptions, command: Command) =>
       end(command, (client) => sendDirective(client, { verb }, 'cluster', options)),
     );
   }
 
   subcommand(program, 'maintenance', 'stop (on) or resume (off) managing all services', 'maintenance on')
     .addArgument(new Argument('<state>').choices(['on', 'off']))
-    .action(async (state: 'on' | 'off', options: OrderOptions, command: Command) => {
+    .action(async (state: 'on' | 'off', options: OutputOptions, command: Command) => {
       const verb = state === 'on' ? 'maintenance-on' : 'maintenance-off';
       await end(command, (client) => sendDirective(client, { verb }, 'cluster', options));
     });
@@ -78,7 +78,7 @@ async function sendDirective(
   client: ControlClient,
   command: RestrictCommand,
   subject: string,
-  { json }: OrderOptions,
+  { json }: OutputOptions,
 ): Promise<number> {
   return report(await client.restrict({ ...command, who: user() }), subject, command.verb, json === true);
 }

@@ -9,7 +9,7 @@ import { CliError } from './run.ts';
 import { print } from './terminal.ts';
 import { user } from './user.ts';
 
-export interface OrderOptions {
+export interface OutputOptions {
   readonly json?: boolean;
   readonly quiet?: boolean;
 }
@@ -19,7 +19,7 @@ export async function moveCommand(
   client: ControlClient,
   name: string,
   node: string | undefined,
-  options: OrderOptions,
+  options: OutputOptions,
 ): Promise<number> {
   const { services, view } = await client.status();
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
@@ -38,7 +38,7 @@ export async function moveCommand(
 export async function serviceCommand(
   client: ControlClient,
   command: ServiceCommand,
-  { json, quiet, althoughUnclear }: OrderOptions & { readonly althoughUnclear?: boolean },
+  { json, quiet, althoughUnclear }: OutputOptions & { readonly althoughUnclear?: boolean },
 ): Promise<number> {
   const override = althoughUnclear === true ? { althoughUnclear } : {};
   const place = command.node === undefined ? {} : { node: await nodeAsNamed(client, command.node) };

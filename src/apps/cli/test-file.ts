@@ -53,7 +53,7 @@ export function findService(
  * Returns the path of the daemon's copy of the version that the service was started with. This host's cluster.xml may
  * be a draft, and a service that failed to stop still uses the previous version.
  */
-export async function fileInForce(
+export async function activeConfigFile(
   client: Pick<ControlClient, 'config'>,
   files: Files,
   wanted: string,

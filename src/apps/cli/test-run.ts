@@ -9,7 +9,7 @@ import { oneLine } from '#src/config/harmless.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
-import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -21,7 +21,7 @@ import { lookAt, startTree, stopTree } from '#src/resources/node/tree-runner.ts'
 import { readHostname } from './hostname.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';
-import { fileInForce, findService, readTestFile } from './test-file.ts';
+import { activeConfigFile, findService, readTestFile } from './test-file.ts';
 import type { TestOperation } from './test-noop.ts';
 
 export interface TestRunOptions {
@@ -32,7 +32,7 @@ export interface TestRunOptions {
   readonly node?: string;
 }
 
-export const RUN_FOLDER = '/run/picket';
+export const RUN_DIRECTORY = '/run/picket';
 
 /** Defaults to the active version. Returns exit code 0 on success, which for `status` means that everything runs. */
 export async function testRun(
@@ -42,7 +42,7 @@ export async function testRun(
   options: TestRunOptions & { readonly client: ControlClient },
 ): Promise<number> {
   const files = createFiles();
-  const path = given ?? (await fileInForce(options.client, files, wanted));
+  const path = given ?? (await activeConfigFile(options.client, files, wanted));
   const file = await readTestFile(files, path, true);
   const node = options.node ?? (await thisNode(files, file.nodes));
   const service = findService(file, wanted, path, node);
@@ -54,7 +54,7 @@ export async function testRun(
   const bench = createBench({
     nodeName: node,
     clusterName: file.cluster,
-    runFolder: options.run ?? RUN_FOLDER,
+    runDirectory: options.run ?? RUN_DIRECTORY,
     json: options.json === true,
   });
   return op === 'status' ? bench.status(service) : bench.change(op, service);
@@ -91,7 +91,7 @@ interface Bench {
 function createBench(options: {
   readonly nodeName: string;
   readonly clusterName: string;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly json: boolean;
 }): Bench {
   const { json } = options;
@@ -99,7 +99,7 @@ function createBench(options: {
   const ports = { clock, commands: createCommands(), files: createFiles() };
   const runner = createResourceRunner({
     ...options,
-    registry: discreetAgents(agents, createRedactor()),
+    registry: redactingAgents(agents, createRedactor()),
     ports,
     log: warnings,
   });

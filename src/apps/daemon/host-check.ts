@@ -13,14 +13,14 @@ import { readForHost } from './config-reader.ts';
 export interface HostCheckOptions {
   /** Name of this host's node in cluster.xml. */
   readonly node: string;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** Path of this host's own cluster.xml. */
   readonly path: string;
 }
 
 export function createHostCheck(
   ports: Pick<Host, 'clock' | 'commands' | 'files'>,
-  { node, runFolder, path }: HostCheckOptions,
+  { node, runDirectory, path }: HostCheckOptions,
 ): HostCheck {
   /** Checks the permissions of this host's own file, which will contain the same secrets as the text. */
   async function ownFile(): Promise<readonly ConfigProblem[]> {
@@ -40,11 +40,11 @@ export function createHostCheck(
       const wanted = questions.wanted.filter(({ resource }) => resource !== undefined && isMeant(resource));
       return checkHost(
         { ...questions, uses: [], services: [], wanted },
-        { ports, agents, runFolder },
+        { ports, agents, runDirectory },
         HOST_CHECK_MS,
       );
     }
-    const found = await checkHost(questions, { ports, agents, runFolder, before }, HOST_CHECK_MS);
+    const found = await checkHost(questions, { ports, agents, runDirectory, before }, HOST_CHECK_MS);
     return questions.secrets.length > 0 ? [...found, ...(await ownFile())] : found;
   };
 }

@@ -11,7 +11,7 @@ export interface DaemonOptions {
   readonly state: string;
   readonly run: string;
   readonly bootIdFile: string | undefined;
-  readonly dmiFolder: string | undefined;
+  readonly dmiDirectory: string | undefined;
   /** Overrides the watchdog device in cluster.xml. */
   readonly watchdog: string | undefined;
   /** Where metrics are served over TCP; see metrics-address.ts. */
@@ -68,7 +68,7 @@ export function readOptions(
     state: values.state,
     run: values.run,
     bootIdFile: values['boot-id-file'],
-    dmiFolder: values.dmi,
+    dmiDirectory: values.dmi,
     watchdog: values.watchdog,
     metrics: values.metrics,
     logLevel,

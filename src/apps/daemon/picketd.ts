@@ -44,7 +44,7 @@ async function options(): Promise<DaemonOptions> {
 const chosen = await options();
 const host = createHost({
   logLevel: chosen.logLevel,
-  runFolder: chosen.run,
+  runDirectory: chosen.run,
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });

@@ -16,10 +16,10 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { type Scarcity, scarcity } from '#src/host/free-space.ts';
 import { type Host, pause } from '#src/host/ports.ts';
-import { createDurableFolder, type DurableFolder } from '#src/membership/durable-folder.ts';
+import { createDurableDirectory, type DurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
-import { lookAtHost } from '#src/preflight/look-at-host.ts';
+import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
 import { createHostCheck } from './host-check.ts';
@@ -72,9 +72,9 @@ export async function runDaemon(
   handlers: RequestHandlers,
 ): Promise<Daemon> {
   const { files, log, clock, notify, commands } = host;
-  await files.makeFolder(options.state, 0o700);
+  await files.makeDirectory(options.state, 0o700);
   const timed = timedFiles(files, clock);
-  const stateDirectory = createDurableFolder(timed.files, options.state, log);
+  const stateDirectory = createDurableDirectory(timed.files, options.state, log);
   const store = createLedgerStore(timed.files, stateDirectory, log);
   const { state, problem } = await store.load();
   const versions = `${options.state}/config`;
@@ -84,7 +84,7 @@ export async function runDaemon(
   const self = findSelf(config, options.node, hostname());
   const keys = await readKeys(files, config, process.getuid?.() ?? 0);
 
-  await files.makeFolder(options.run, 0o755);
+  await files.makeDirectory(options.run, 0o755);
   const own = state.known.filter(({ id }) => id === self.id).map((member) => member.incarnation);
   const incarnation = await nextIncarnation(files, stateDirectory, host.kernel.bootId(), own);
 
@@ -106,23 +106,23 @@ export async function runDaemon(
     agents,
     catalog: createAgentCatalog({ commands, clock, log }),
     events,
-    runFolder: options.run,
-    guestsFolder: `${options.state}/guests`,
+    runDirectory: options.run,
+    guestsDirectory: `${options.state}/guests`,
     inSyncPath: `${options.state}/drbd.json`,
-    ...(options.dmiFolder !== undefined && { dmiFolder: options.dmiFolder }),
+    ...(options.dmiDirectory !== undefined && { dmiDirectory: options.dmiDirectory }),
     drbd: createDrbd(commands, process.env['PATH']),
     ports: host,
     log,
     ...handlers,
     configuration,
-    checkHost: createHostCheck(host, { node: self.name, runFolder: options.run, path: options.config }),
-    lookAtHost: async () => {
+    checkHost: createHostCheck(host, { node: self.name, runDirectory: options.run, path: options.config }),
+    inspectHost: async () => {
       const slowest = timed.slowest();
-      return { ...(await lookAtHost(host, options.state)), ...(slowest && { slowest }) };
+      return { ...(await inspectHost(host, options.state)), ...(slowest && { slowest }) };
     },
     gatherReport: createReportGatherer(host, self.name, options),
     ...(process.env['PICKET_GUARD_UNITS'] === '1' && {
-      guardUnits: createUnitGuard({ runFolder: options.run, ports: host, log }),
+      guardUnits: createUnitGuard({ runDirectory: options.run, ports: host, log }),
     }),
     rereadKeys: () => rereadKeys(files, config),
   });
@@ -190,7 +190,7 @@ export async function runDaemon(
     async leave() {
       notify.stopping();
       log.info({ node: self.name }, "leaving the cluster; moving or stopping this node's services");
-      await node.leaveAtLast((reason) =>
+      await node.leaveWhenPossible((reason) =>
         log.error({ reason }, 'this node cannot leave yet; it will leave as soon as the problem is fixed'),
       );
       await end();
@@ -208,7 +208,7 @@ export async function runDaemon(
 }
 
 /** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the ballast file. */
-function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirectory: DurableFolder): void {
+function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirectory: DurableDirectory): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {
     work();
@@ -222,8 +222,8 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirect
     last = line;
   });
   let hasWarned = false;
-  const layBallast = (): void => {
-    stateDirectory.layBallast().catch((error: unknown) => {
+  const createBallast = (): void => {
+    stateDirectory.createBallast().catch((error: unknown) => {
       if (!hasWarned) log.warn({ error }, 'cannot create the ballast file');
       hasWarned = true;
     });
@@ -232,7 +232,7 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirect
   // Checks never overlap, because pending calls to a hung disk would block all other file access.
   const checkDisk = async (): Promise<void> => {
     const scant = await scarcity(stateDirectory.path);
-    if (scant === undefined && stateDirectory.full) layBallast();
+    if (scant === undefined && stateDirectory.full) createBallast();
     if (scant === undefined && !stateDirectory.full) scantSince = undefined;
     else scantSince ??= clock.wall();
     const since = scantSince;
@@ -243,12 +243,12 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirect
     clock.after(STATUS_MS, () => void checkDisk());
   };
   void checkDisk();
-  repeat(HOUSEKEEPING_MS, layBallast);
+  repeat(HOUSEKEEPING_MS, createBallast);
 }
 
 /** Warns that systemd has restarted the daemon repeatedly, until the current run has proven stable. */
 async function warnAboutRestarts(host: Host, node: Node, name: string, state: string): Promise<void> {
-  const { unit } = await lookAtHost(host, state);
+  const { unit } = await inspectHost(host, state);
   if (unit === undefined || unit.restarts < OFTEN) return;
   const since = unit.since ?? host.clock.wall();
   node.warn('restarts', condition('daemon.restarting', { node: name, count: unit.restarts, since }));
@@ -257,7 +257,7 @@ async function warnAboutRestarts(host: Host, node: Node, name: string, state: st
 
 function diskWarning(
   node: string,
-  { path, full }: DurableFolder,
+  { path, full }: DurableDirectory,
   scant: Scarcity | undefined,
   since: number,
 ): Condition {

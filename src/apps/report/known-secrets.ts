@@ -37,11 +37,11 @@ export async function knownSecrets(
   const markup = await texts([
     config,
     `${config}.old`,
-    ...(await inFolders(folders, /\.xml$|^[0-9a-f]{16,}$/)),
+    ...(await inDirectories(folders, /\.xml$|^[0-9a-f]{16,}$/)),
   ]);
   const plain = await texts([
     ...[`${etc}/drbd.conf`, `${etc}/libvirt/qemu.conf`, `${etc}/multipath.conf`, `${etc}/iscsi/iscsid.conf`],
-    ...(await inFolders([`${etc}/drbd.d`], /\.(?:res|conf)$/)),
+    ...(await inDirectories([`${etc}/drbd.d`], /\.(?:res|conf)$/)),
   ]);
   const named = markup.flatMap((text) =>
     [...text.matchAll(FILE_WITH_SECRET)].flatMap(([, name = '', one, other]) =>
@@ -50,7 +50,7 @@ export async function knownSecrets(
   );
   const keys = await texts([
     ...new Set([DEFAULT_KEY, ...named]),
-    ...(await inFolders([`${etc}/libvirt/secrets`], /\.base64$/)),
+    ...(await inDirectories([`${etc}/libvirt/secrets`], /\.base64$/)),
   ]);
   return [
     ...markup.flatMap((text) => secretsOf(text, secret)),
@@ -58,7 +58,7 @@ export async function knownSecrets(
     ...keys.flatMap(wordsOfKey),
   ];
 
-  async function inFolders(paths: readonly string[], wanted: RegExp): Promise<readonly string[]> {
+  async function inDirectories(paths: readonly string[], wanted: RegExp): Promise<readonly string[]> {
     const found = await Promise.all(
       paths.map(async (path) => {
         const names = await files.list(path).catch(() => []);

@@ -1,12 +1,12 @@
 /** The files that every cluster host needs: cluster.xml, the key, and the files that fence devices read. */
 import type { ClusterConfig } from '#src/config/model.ts';
-import { FOLDER } from './look.ts';
+import { FOLDER } from './inventory.ts';
 
 export const CLUSTER_FILE = `${FOLDER}/cluster.xml`;
 export const KEY_FILE = `${FOLDER}/authkey`;
 
 /** The paths other than cluster.xml: the key file first, then password files and password scripts. */
-export function filesBeside({
+export function supportingFiles({
   heartbeat,
   nodes,
 }: Pick<ClusterConfig, 'heartbeat' | 'nodes'>): readonly string[] {

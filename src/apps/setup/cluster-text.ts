@@ -2,7 +2,7 @@
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
 import { compatibleDriver } from '#src/fencing/drivers/select.ts';
-import { FOLDER } from './look.ts';
+import { FOLDER } from './inventory.ts';
 import type { HostFile } from './place-files.ts';
 
 export interface ClusterAnswers {

@@ -1,7 +1,7 @@
 /** Finds the networks that the hosts share, based on their interface addresses. */
 import { ipv4Bits, unusableIp } from '#src/config/address.ts';
 import { isName } from './answers.ts';
-import type { HostLook } from './look.ts';
+import type { HostInventory } from './inventory.ts';
 
 export interface SharedNetwork {
   /** The interface name if it is the same on all hosts, and `linkN` otherwise. */
@@ -20,7 +20,9 @@ interface HostAddress {
  * Returns the networks that all hosts share, in the order of the first host's interfaces. Host-internal networks, such
  * as libvirt and container bridges, have the same address on every host and are excluded.
  */
-export function sharedNetworks(hosts: readonly Pick<HostLook, 'interfaces'>[]): readonly SharedNetwork[] {
+export function sharedNetworks(
+  hosts: readonly Pick<HostInventory, 'interfaces'>[],
+): readonly SharedNetwork[] {
   const [first = [], ...others] = hosts.map(addressesOf);
   const found: { readonly addresses: readonly HostAddress[] }[] = [];
   for (const address of first) {
@@ -45,7 +47,7 @@ export interface PlacedHost {
   readonly name: string;
   /** The specified addresses, one per network. Empty if they must be detected. */
   readonly ips: readonly string[];
-  readonly look: Pick<HostLook, 'interfaces'> | undefined;
+  readonly look: Pick<HostInventory, 'interfaces'> | undefined;
 }
 
 /** The specified heartbeat networks, completed from the hosts' addresses, or else all shared networks. */
@@ -96,11 +98,11 @@ function networkName(interfaces: readonly (string | undefined)[], index: number)
 }
 
 /** The host's address in the network that it shares with `ip`; undefined without one. */
-function addressToward(host: Pick<HostLook, 'interfaces'>, ip: string): string | undefined {
+function addressToward(host: Pick<HostInventory, 'interfaces'>, ip: string): string | undefined {
   return addressesOf(host).find((own) => inNetwork(ip, own) && own.ip !== ip)?.ip;
 }
 
-function addressesOf({ interfaces }: Pick<HostLook, 'interfaces'>): readonly HostAddress[] {
+function addressesOf({ interfaces }: Pick<HostInventory, 'interfaces'>): readonly HostAddress[] {
   const all = interfaces
     .filter(({ flags }) => !flags.includes('LOOPBACK') && !flags.includes('POINTOPOINT'))
     .flatMap(({ name, addresses }) =>

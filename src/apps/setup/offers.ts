@@ -1,6 +1,6 @@
 /** Lists the resources that a host can provide for a service: systemd units and unmounted file systems. */
 import type { Millis, Shell } from '#src/host/ports.ts';
-import { PATH_LINE } from './look.ts';
+import { PATH_LINE } from './inventory.ts';
 
 export interface Offers {
   /** Sorted unit names, without `.service`. */

@@ -1,7 +1,7 @@
 /** Copies the cluster's files to and from hosts. Either all files are written or none, and none is overwritten. */
 import { commandLine } from '#src/conditions/step.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
-import { PATH_LINE } from './look.ts';
+import { PATH_LINE } from './inventory.ts';
 
 export interface HostFile {
   readonly path: string;

@@ -12,7 +12,7 @@ import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
 import { wordsOf } from '#src/views/web/words.ts';
 
 /** `known` is the latest status. Rejects with ControlError if the name is unknown or picketd does not respond. */
-export async function lookAbout(
+export async function describeSubject(
   client: ControlClient,
   name: string,
   known: StatusDocument | undefined,

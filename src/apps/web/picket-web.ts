@@ -16,14 +16,14 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { createFiles } from '#src/host/files.ts';
-import { commandFile, pageFolder } from '#src/host/installation.ts';
+import { commandFile, pageDirectory } from '#src/host/installation.ts';
 import { createLog, logForm } from '#src/host/log.ts';
 import { type Address, HostError, type Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openAccess } from './access.ts';
-import { openDoor } from './door.ts';
 import { isLoopback, type Place } from './guard.ts';
+import { openLinkSocket } from './link-socket.ts';
 import { readPage } from './page-files.ts';
 import type { WebOptions, WebServer } from './server.ts';
 import { openSite, type SiteOptions } from './site.ts';
@@ -145,7 +145,7 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
   const [clock, random] = [createClock(), createRandom()];
   const log = createLog({ level: 'info', ...logForm(process.env) });
   const places = webPlaces(socket);
-  for (const path of Object.values(places)) await files.makeFolder(dirname(path));
+  for (const path of Object.values(places)) await files.makeDirectory(dirname(path));
   const access = await openAccess(places.links, { files, random, clock, log });
   const commander = createControlClient(socket);
   const tls =
@@ -156,7 +156,7 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
     {
       place: tls?.place ?? { scheme: 'http', isOurs: isLoopback },
       ...(tls && { tls: tls.tls }),
-      page: await readPage(pageFolder(), files),
+      page: await readPage(pageDirectory(), files),
       whatIf: createWhatIf({
         client: commander,
         commands: createCommands(),
@@ -175,7 +175,15 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
   const name = tls?.name ?? listen?.host ?? '127.0.0.1';
   const url = `${tls === undefined ? 'http' : 'https'}://${name.includes(':') ? `[${name}]` : name}:${server.port}`;
   const port = isLoopback(name) ? server.port : null;
-  await openDoor({ socketPath: places.socket, sockets, access, url, port, revoked: server.dismiss, log });
+  await openLinkSocket({
+    socketPath: places.socket,
+    sockets,
+    access,
+    url,
+    port,
+    revoked: server.dismiss,
+    log,
+  });
   log.info({ url, picketd: socket, pid: process.pid }, 'picket-web is ready');
 
   const exitIfUnused = async (): Promise<void> => {

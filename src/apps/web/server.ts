@@ -5,15 +5,15 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { ControlError } from '#src/api/client-error.ts';
-import { limitClients } from '#src/api/places.ts';
+import { limitClients } from '#src/api/client-limit.ts';
 import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
 import type { AboutView, EventView, ExamView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import type { Access, Pass } from './access.ts';
-import type { Audience } from './audience.ts';
 import { cookieOf, objection, type Place } from './guard.ts';
+import type { LiveStreams } from './live-streams.ts';
 import type { Desk } from './orders/desk.ts';
 import type { PageFile } from './page-files.ts';
 
@@ -25,7 +25,7 @@ export interface WebOptions {
   readonly tls?: { readonly cert: string; readonly key: string };
   readonly page: ReadonlyMap<string, PageFile>;
   readonly access: Access;
-  readonly audience: Audience;
+  readonly audience: LiveStreams;
   readonly desk: Desk;
   readonly about: (name: string) => Promise<AboutView>;
   /** Returns the events of the failover with this ID. */

@@ -1,8 +1,8 @@
 /** Assembles the site: one picketd watcher shared by all browsers, the command handler, and the web server. */
 import type { ControlClient } from '#src/api/client.ts';
-import { lookAbout } from './about.ts';
-import { createAudience, storyOf } from './audience.ts';
+import { describeSubject } from './about.ts';
 import { createExam } from './exam.ts';
+import { createLiveStreams, storyOf } from './live-streams.ts';
 import { createDesk } from './orders/desk.ts';
 import { serveWeb, type WebOptions, type WebServer } from './server.ts';
 import { createWatcher } from './watcher.ts';
@@ -21,12 +21,12 @@ export function openSite({ reader, commander, ...options }: SiteOptions): Promis
     audience.show();
     watcher.hurry();
   });
-  const audience = createAudience(watcher, desk, clock);
+  const audience = createLiveStreams(watcher, desk, clock);
   return serveWeb({
     ...options,
     audience,
     desk,
-    about: (name) => lookAbout(reader, name, watcher.seen.status),
+    about: (name) => describeSubject(reader, name, watcher.seen.status),
     exam: createExam(commander, clock),
     story: (failover) => storyOf(watcher.seen, failover),
   });

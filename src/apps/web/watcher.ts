@@ -7,7 +7,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
-import { withCoordinatorsWaits } from '#src/apps/cli/status/elsewhere.ts';
+import { withCoordinatorsWaits } from '#src/apps/cli/status/coordinator-waits.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 
 export interface Seen {

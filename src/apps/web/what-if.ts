@@ -6,7 +6,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import {
-  type AllPlayed,
+  type AllFailuresResult,
   everyFailureRows,
   everyFailureTitle,
 } from '#src/apps/cli/simulate/every-failure-text.ts';
@@ -46,7 +46,7 @@ async function simulate({ client, commands, program, socket, path }: WhatIfOptio
     timeout: TIMEOUT,
   });
   if (outcome.kind === 'exited' && outcome.code === 0) {
-    const results = JSON.parse(outcome.stdout) as AllPlayed;
+    const results = JSON.parse(outcome.stdout) as AllFailuresResult;
     const table = tableOf(everyFailureRows(results, TONES));
     return mapTexts({ title: everyFailureTitle(results), table }, oneLine);
   }

@@ -73,7 +73,7 @@ async function run({ cluster, key, state, local }: Settings, host: Host): Promis
   const { files, log, clock, random, datagrams, notify } = host;
   const loaded = await loadKey(files, key, process.getuid?.() ?? 0);
   if (!loaded.ok) fail(loaded.problem, EXIT_CONFIG);
-  await files.makeFolder(state, 0o700);
+  await files.makeDirectory(state, 0o700);
   const path = `${state}/vote`;
   const stored = await readVote(files, path);
   if (!stored.ok) fail(stored.problem, EXIT_CONFIG);

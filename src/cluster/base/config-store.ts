@@ -59,7 +59,7 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
     const before = await readHistory();
     if (before[0]?.digest === entry.digest) return;
     const history = [entry, ...before].slice(0, KEPT);
-    await files.makeFolder(directory, 0o700);
+    await files.makeDirectory(directory, 0o700);
     await files.writeDurably(`${directory}/${HISTORY}`, Buffer.from(historyText(history)), 0o600);
     await forget(entry.version, new Set(history.map(({ version, digest }) => nameOf(version, digest))));
   }
@@ -84,7 +84,7 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
         throw new LaterFormatError(`${directory}/${HISTORY}`, HISTORY_FORMAT, later, ALTERNATIVE_REMEDY);
     },
     async put(version, digest, text) {
-      await files.makeFolder(directory, 0o700);
+      await files.makeDirectory(directory, 0o700);
       const path = pathOf(version, digest);
       const existing = await read(nameOf(version, digest)).catch(() => undefined);
       if (existing !== text) await files.writeDurably(path, Buffer.from(text), 0o600);

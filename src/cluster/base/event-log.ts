@@ -1,7 +1,7 @@
 /** This node's recent events. They are kept in memory for the API, appended to a size-limited file, and logged. */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalogue.ts';
+import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import type { DataField } from '#src/conditions/events/fields.ts';
 import { type Cancel, type Host, type Millis, pause } from '#src/host/ports.ts';
 import { failoverFile, previousFile, readEvents } from './event-files.ts';

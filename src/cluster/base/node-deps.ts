@@ -25,13 +25,13 @@ export interface NodeDeps
   /** Reads the watchdog timer of another node's BMC. Defaults to that node's fence driver. */
   readonly readBmcTimer?: ReadBmcTimer;
   readonly events: EventLog;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** Directory for persistent guest data; absent if none is stored. */
-  readonly guestsFolder?: string;
+  readonly guestsDirectory?: string;
   /** File that records when DRBD was last in sync; absent if this is not stored. */
   readonly inSyncPath?: string;
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
-  readonly dmiFolder?: string;
+  readonly dmiDirectory?: string;
   readonly drbd?: Drbd;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
@@ -47,7 +47,7 @@ export interface NodeDeps
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
-  readonly lookAtHost?: () => Promise<HostFacts>;
+  readonly inspectHost?: () => Promise<HostFacts>;
   /** Collects this host's part of `picket report`; absent if unsupported. */
   readonly gatherReport?: GatherReport;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */

@@ -30,7 +30,7 @@ export interface DirectiveCommands {
   /** Issues an operator directive. Never rejects. */
   say(command: RestrictCommand): Promise<CommandResult>;
   /** Handles a directive as coordinator, including one forwarded by another node. */
-  sayHere(command: DirectiveCommand): Promise<CommandResult>;
+  handleAsCoordinator(command: DirectiveCommand): Promise<CommandResult>;
   readonly reboots: RebootCommands;
 }
 
@@ -41,7 +41,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   const { clock } = deps;
   const reboots = createRebootCommands(deps);
 
-  async function sayHere(command: DirectiveCommand): Promise<CommandResult> {
+  async function handleAsCoordinator(command: DirectiveCommand): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
     return coordinator.told(await record(coordinator, command));
@@ -125,14 +125,14 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   }
 
   return {
-    sayHere,
+    handleAsCoordinator,
     reboots,
     async say(command) {
       if (!isDirectiveCommand(command)) return reboots.say(command);
       const deadline = clock.now() + FORWARD_MS;
       for (;;) {
         const here = deps.coordinator() !== undefined;
-        const response = here ? await sayHere(command) : await deps.forward('restrict', command);
+        const response = here ? await handleAsCoordinator(command) : await deps.forward('restrict', command);
         // Retrying is safe: the result is the same whether or not the directive is already in the ledger.
         if (response.code !== 'AGAIN' || command.wait !== true || clock.now() >= deadline) return response;
         await deps.nextChange();

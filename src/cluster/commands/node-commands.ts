@@ -26,12 +26,12 @@ import { confirmDown } from '#src/conditions/picket.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
-import { readsOn } from '#src/fencing/power-look.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
+import { readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId } from '#src/membership/types.ts';
@@ -51,7 +51,7 @@ const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 export interface NodeCommands {
   fence(command: FenceCommand): Promise<CommandResult>;
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
-  wish(node: NodeId): FenceWish | undefined;
+  wish(node: NodeId): RequestedFenceAction | undefined;
   whyWished(node: NodeId): WhyFenced | undefined;
   /** Whether an operator has requested fencing of this incarnation, which excludes it from membership. */
   bars(peer: Member): boolean;
@@ -65,7 +65,7 @@ export interface NodeCommands {
 
 interface FenceRequest {
   readonly incarnation: Incarnation | undefined;
-  readonly wish: FenceWish;
+  readonly wish: RequestedFenceAction;
   /** The cluster's own reason; undefined if an operator made the request. */
   readonly why: string | undefined;
   /** ID of the node's last fence at the time of this request. */
@@ -145,7 +145,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
           ...(request.why === undefined ? {} : { why: request.why }),
         });
       }
-      const ledger = ledgerInForce(agreement);
+      const ledger = committedLedger(agreement);
       const record = nodeRecord(ledger, node.id);
       if (coordinator !== undefined && record.standing === 'fenced') {
         return result('SUCCESS', `${node.name} is ${record.why}`);
@@ -201,7 +201,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (coordinator === undefined) return deps.forward('confirm-down', command);
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
-    const recorded = nodeRecord(ledgerInForce(deps.membership().agreement), node.id);
+    const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded))
       return recordedAsDown(node, recorded.why);
     const why = confirmationReason(command);

@@ -10,7 +10,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { directive, failing, isToReboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import { directive, failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
 import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { LONGEST_WAIT_MS } from '#src/cluster/services/drain.ts';
@@ -25,7 +25,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 
 export type RebootStep = { readonly node: string; readonly target: Incarnation } & (
@@ -53,7 +53,7 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   readonly needsReset: ResetRequest['needed'];
   /** Issues the directive. With `wait`, resolves when the node starts to reboot or the reboot fails. Never rejects. */
   say(command: RestrictCommand): Promise<CommandResult>;
-  sayHere(step: RebootStep): Promise<CommandResult>;
+  handleAsCoordinator(step: RebootStep): Promise<CommandResult>;
   /** Records why this node is not rebooting as requested. Resolves when that is recorded or has failed. */
   stays(why: string): Promise<void>;
 }
@@ -74,7 +74,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   function resetObjection(node: NodeConfig): CommandResult | undefined {
     const { id, name } = node;
     if (deviceMethods(node).length === 0) return result('INVAL', `${name} has no fence device`);
-    const last = lastReset(ledgerInForce(deps.membership().agreement), id);
+    const last = lastReset(committedLedger(deps.membership().agreement), id);
     return last !== undefined && clock.wall() - last < BETWEEN_RESETS_MS
       ? result('FAIL', `${name} was already reset within the last hour, and that did not fix it`)
       : undefined;
@@ -90,7 +90,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (!sameIncarnation(member?.incarnation, target))
       return result('FAIL', absent(name, id, member !== undefined));
     const before = directives.reboot(id);
-    const joins = isToReboot(before) && sameIncarnation(before.reboot.target, target);
+    const joins = isRebootPending(before) && sameIncarnation(before.reboot.target, target);
     const noReset = reset === undefined ? undefined : resetObjection(node);
     if (noReset !== undefined) return noReset;
     const against = joins ? undefined : rebooting.objection(id, stop);
@@ -110,7 +110,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
 
   function absent(name: string, id: number, isRestarted: boolean): string {
     if (isRestarted) return `reboot of ${name} aborted: picketd on that node was restarted`;
-    const { standing, why } = nodeRecord(ledgerInForce(deps.membership().agreement), id);
+    const { standing, why } = nodeRecord(committedLedger(deps.membership().agreement), id);
     return `cannot reboot ${name}: it is not a member (${standing}: ${why})`;
   }
 
@@ -131,7 +131,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     return result('SUCCESS', 'recorded');
   }
 
-  async function sayHere(step: RebootStep): Promise<CommandResult> {
+  async function handleAsCoordinator(step: RebootStep): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
     const node = deps.config().nodes.find(({ name }) => name === step.node);
@@ -147,7 +147,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     // A separate command name is used because an older release would ignore `reset` and start a shutdown, which hangs.
     const command = step.step === 'begin' && step.reset !== undefined ? 'reset' : 'reboot';
     for (;;) {
-      const response = await (deps.coordinator() === undefined ? deps.forward(command, step) : sayHere(step));
+      const response = await (deps.coordinator() === undefined
+        ? deps.forward(command, step)
+        : handleAsCoordinator(step));
       const hasView = deps.membership().agreement.activeView !== undefined;
       if ((response.code !== 'AGAIN' && hasView) || clock.now() >= deadline) return response;
       await deps.nextChange();
@@ -184,7 +186,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   }
 
   return {
-    sayHere,
+    handleAsCoordinator,
     needsReset: resetRequest.needed,
     follow() {
       rebootExecutor.follow();

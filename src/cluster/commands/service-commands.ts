@@ -7,7 +7,7 @@ import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { copiesFound, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
+import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
@@ -155,7 +155,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       const { refusal } = applyEvent(id, event, from);
       accepted = refusal === undefined;
       if (refusal === undefined) return result('SUCCESS', '', entry);
-      const isStuck = entry !== undefined && needsCleaning(entry);
+      const isStuck = entry !== undefined && needsCleanup(entry);
       return refusal.code === 'AGAIN' && !isStuck ? undefined : refused(id, refusal, entry);
     };
     const late = (): CommandResult =>
@@ -168,7 +168,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   async function copiesObjection(id: string, command: ServiceCommand): Promise<CommandResult | undefined> {
     const { verb, althoughUnclear = false } = command;
     const entry = services.entry(id);
-    if (entry === undefined || !needsCleaning(entry) || entry.frozen) return undefined;
+    if (entry === undefined || !needsCleanup(entry) || entry.frozen) return undefined;
     if (verb !== 'disable' && verb !== 'enable') return undefined;
     if (directiveObjection(deps.coordinator, command) !== undefined) return undefined;
     const { perform, view } = deps.coordinator;
@@ -181,7 +181,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   }
 
   function refused(id: string, refusal: Refusal, entry: ServiceEntry | undefined): CommandResult {
-    const isStuck = entry !== undefined && needsCleaning(entry) && refusal.code !== 'FROZEN';
+    const isStuck = entry !== undefined && needsCleanup(entry) && refusal.code !== 'FROZEN';
     if (!isStuck) return { ...refusal, owner: nameOf(entry?.owner ?? 0) };
     const why = advise`${refusal.message}: ${whyOf(id, entry, deps.nodes())}`;
     return { code: refusal.code, ...messageOf(why), owner: nameOf(entry.owner) };
@@ -208,7 +208,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (entry === undefined) return result('NOSERVICE', `there is no ${id} in cluster.xml`, undefined);
     if (verb === 'freeze') return result('SUCCESS', `${id} is frozen`, entry);
     if (verb === 'thaw') return result('SUCCESS', `${id} is thawed`, entry);
-    if (needsCleaning(entry)) {
+    if (needsCleanup(entry)) {
       const why = advise`${id} is ${entry.state}: ${whyOf(id, entry, deps.nodes())}`;
       return { code: 'ABORT', ...messageOf(why), owner: nameOf(entry.owner) };
     }

@@ -90,7 +90,7 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
       const behind = deps.behind();
       if (onDisk.masked !== true || behind === undefined) return onDisk;
       file = undefined;
-      problems = [hiddenYet(path, behind)];
+      problems = [cannotUnmaskYet(path, behind)];
       return { configuration: undefined, problems };
     },
     async follow(next) {
@@ -118,6 +118,6 @@ export function nameFor({ config, digest }: Configuration): ConfigName {
 }
 
 /** Masked values cannot be restored yet: this node lacks the active values, and its own may be outdated. */
-export function hiddenYet(name: string, behind: string): string {
+export function cannotUnmaskYet(name: string, behind: string): string {
   return `${name}: cannot restore the masked values (${MASK}) yet: ${behind}`;
 }

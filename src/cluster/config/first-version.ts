@@ -11,7 +11,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import type { ConfigLook, LocalConfig } from './local-config.ts';
+import type { ConfigVersions, LocalConfig } from './local-config.ts';
 
 export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   /** Path of cluster.xml, the same on all nodes. */
@@ -36,7 +36,7 @@ const RETRY_MS: Millis = 2_000;
 
 interface MemberVersions {
   readonly node: NodeId;
-  readonly look: ConfigLook;
+  readonly look: ConfigVersions;
 }
 
 /**
@@ -79,7 +79,7 @@ async function queryMember(deps: FirstDeps, node: NodeId): Promise<MemberVersion
   if (node === deps.self) return { node, look: deps.localConfig.look() };
   for (let tries = 0; tries < TRIES && !deps.stopped(); tries++) {
     const look = await deps.ask(node, 'look', {}, deps.deadtime());
-    if (!(look instanceof Error)) return { node, look: look as ConfigLook };
+    if (!(look instanceof Error)) return { node, look: look as ConfigVersions };
     deps.log.warn({ node, reason: look.message }, 'a member did not report its cluster.xml version');
     await pause(deps.clock, RETRY_MS);
   }

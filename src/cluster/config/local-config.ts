@@ -18,11 +18,11 @@ import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { type ConfigFile, createConfigFile, hiddenYet, nameFor } from './file.ts';
+import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
 import { atStart, restartObjections, withRunning } from './restart-parts.ts';
 
 /** A member's reply to the `look` request: versions and digests. */
-export interface ConfigLook {
+export interface ConfigVersions {
   readonly inUse: ConfigName;
   /** The file as read at daemon startup or at the last reload. */
   readonly file: ConfigName | null;
@@ -52,7 +52,7 @@ export interface LocalConfig {
   follow(): void;
   /** Why starts are blocked here because this node is not using the active version; undefined if it is. */
   behind(): string | undefined;
-  look(): ConfigLook;
+  look(): ConfigVersions;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
   prepare(text: string, digest: string): Promise<readonly string[]>;
   /** The text with that digest; undefined when it is not here. Never rejects. */
@@ -175,7 +175,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     if (current !== active && read.masked === true) return complete(text, name);
     const late = read.masked === true ? behind() : undefined;
     if (late === undefined) return read;
-    return { configuration: undefined, problems: [hiddenYet(name, late)] };
+    return { configuration: undefined, problems: [cannotUnmaskYet(name, late)] };
   }
 
   return {

@@ -22,11 +22,11 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { discreetAgents } from '#src/config/secrets/discreet-agents.ts';
+import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { sameMember } from '#src/membership/epoch.ts';
-import { ledgerInForce, lostAmong } from '#src/membership/ledger.ts';
+import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -46,7 +46,7 @@ import { configWaits } from './status.ts';
 export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nextChange'> {
   readonly node: Pick<
     NodeDeps,
-    'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runFolder' | 'checkHost'
+    'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runDirectory' | 'checkHost'
   >;
   readonly rpc: () => ClusterRpc;
   readonly use: LocalConfigDeps['use'];
@@ -93,13 +93,13 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   const localConfig = createLocalConfig({
     source,
     nodeName,
-    ledger: () => ledgerInForce(deps.membership().agreement),
+    ledger: () => committedLedger(deps.membership().agreement),
     inView: () => deps.membership().agreement.activeView !== undefined,
     fetch,
     hostObjections: async (next) => {
-      const { ports, runFolder } = deps.node;
-      const registry = discreetAgents(agents, redactor);
-      const host = { registry, ports, log, nodeName, clusterName: next.name, runFolder };
+      const { ports, runDirectory } = deps.node;
+      const registry = redactingAgents(agents, redactor);
+      const host = { registry, ports, log, nodeName, clusterName: next.name, runDirectory };
       const found = await hostObjections(
         createResourceRunner(host),
         localConfig.config.services,
@@ -355,7 +355,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     redact: redactor.redact,
     waits: () => [
       ...(configCoordinator?.waits() ?? []),
-      ...configWaits(ledgerInForce(deps.membership().agreement), localConfig.config),
+      ...configWaits(committedLedger(deps.membership().agreement), localConfig.config),
     ],
     warnings() {
       const behind = localConfig.behind();

@@ -4,7 +4,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ChangingService, ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { disableWhenClean, needsCleaning } from '#src/cluster/services/clean-up.ts';
+import { disableWhenClean, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
@@ -90,7 +90,7 @@ function objection(
     const remedy = entry.frozen ? picket('thaw', service) : picket('maintenance', 'off');
     return advise`${service} is ${entry.frozen ? 'frozen' : 'in maintenance'} and ${effect}: first run ${remedy}`;
   }
-  if (!needsCleaning(entry)) return undefined;
+  if (!needsCleanup(entry)) return undefined;
   const disable = disableWhenClean(service, entry, nodes);
   return advise`${service} is ${entry.state} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then push again`;
 }

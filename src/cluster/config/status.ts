@@ -3,7 +3,7 @@
 import { type ChangingService, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { disableWhenClean, needsCleaning } from '#src/cluster/services/clean-up.ts';
+import { disableWhenClean, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -38,7 +38,7 @@ function endOf(
   { services, nodes }: Config,
 ): Ending {
   const entry = serviceEntry(ledger, service);
-  if (entry !== undefined && needsCleaning(entry))
+  if (entry !== undefined && needsCleanup(entry))
     return advise`you have cleaned up manually and run: ${disableWhenClean(service, entry, nodes)}`;
   if (entry !== undefined && entry.owner !== 0 && isUnmanaged(ledger, service))
     return toRun(joined(stepsToManage(service, entry.frozen, ledger), '; '));

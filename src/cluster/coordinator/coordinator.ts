@@ -37,7 +37,7 @@ import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/se
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -68,9 +68,9 @@ export interface CoordinatorDeps
   /** Sends a service command to a member. `target` is the destination of a migration. */
   readonly perform: Perform;
   /** Reports why a migration has not finished yet, for the status. */
-  readonly saidOnTheWay: (service: string, words: string) => void;
+  readonly reportMigrationProgress: (service: string, words: string) => void;
   readonly readBmcTimer: ReadBmcTimer;
-  readonly fenceAsked: (node: NodeId) => FenceWish | undefined;
+  readonly fenceAsked: (node: NodeId) => RequestedFenceAction | undefined;
   /** See DurableBox.knowsPast. */
   readonly knowsPast: () => boolean;
   /** See LifeSign.since. */
@@ -223,7 +223,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     migratable: (service) => migratable(service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),
     mustLend: (service) => mustLend(service, deps.agents),
-    saidOnTheWay: deps.saidOnTheWay,
+    reportMigrationProgress: deps.reportMigrationProgress,
     startsBlocked,
     missed,
     doubts: deps.doubts,
@@ -238,7 +238,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),
     almostReady: (node) => health.unfencesNow(node) || readiness.isAwaited(node),
     unready: readiness.unready,
-    needsGroundwork: readiness.isNeeded,
+    needsPrerequisites: readiness.isNeeded,
     heldBack: deps.configuration.heldBack,
     isChanging: deps.configuration.isChanging,
     maintenance: () => directives.maintenance() !== undefined,
@@ -310,7 +310,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       peer,
       config,
       clock,
-      knowsLittle: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
+      mayBeOutdated: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
       // The ledger without reports is used so that both sides compute the same fencing priorities.
       ledger: deps.ledgerBeforeReports,
       ledgerBeforeDoubt: deps.ledgerBeforeDoubt,
@@ -330,7 +330,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       delayKept(why) {
         if (!stopped) deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
       },
-      feedBeforeShot: () => deps.quorum.watchdog?.feedBeforeShot() ?? -Infinity,
+      feedBeforeFence: () => deps.quorum.watchdog?.feedBeforeFence() ?? -Infinity,
       grace: () => grace(peer).delay,
       cutOff: deps.quorum.cutOff,
       permit: deps.quorum.permit(peer),

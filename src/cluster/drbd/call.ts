@@ -5,7 +5,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCallState, nextDrbdState } from './call-machine.ts';
 import type { DrbdDecision } from './decision.ts';
@@ -35,7 +35,7 @@ export interface DrbdCall {
   resumeProblem: string;
   decision: DrbdDecision | undefined;
   /** The last reported reason why I/O remains suspended. */
-  saidFrozen: string;
+  lastFrozenReason: string;
   /** Whether the resource's I/O was suspended at the last check. */
   frozen: boolean;
   /** Waiting handlers. There is at most one per resource, unless DRBD's handler was killed. */
@@ -50,11 +50,11 @@ export interface DrbdCall {
  */
 export function noteFences(
   call: DrbdCall,
-  agreement: Parameters<typeof ledgerInForce>[0] & Pick<Agreement, 'activeView' | 'knowsPast'>,
+  agreement: Parameters<typeof committedLedger>[0] & Pick<Agreement, 'activeView' | 'knowsPast'>,
   peer: NodeId,
 ): void {
   if (call.beforeIsKnown) return;
-  call.before = lastFence(ledgerInForce(agreement), peer);
+  call.before = lastFence(committedLedger(agreement), peer);
   call.beforeIsKnown = agreement.activeView !== undefined && agreement.knowsPast;
 }
 
@@ -74,7 +74,7 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
     resumeTries: 0,
     resumeProblem: '',
     decision: undefined,
-    saidFrozen: '',
+    lastFrozenReason: '',
     frozen: true,
     handlers: new Set(),
     impatient: () => {},

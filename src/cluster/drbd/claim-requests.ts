@@ -10,7 +10,7 @@ import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaim, type DrbdClaims } from './claims.ts';
 
@@ -49,7 +49,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const epoch = agreement.activeView?.epoch;
     if (epoch === undefined || !agreement.isCoordinator) return undefined;
     if (!sameEpoch(claims?.epoch, epoch)) {
-      const weight = (node: NodeId): number => weightOf(deps.config(), ledgerInForce(agreement), node);
+      const weight = (node: NodeId): number => weightOf(deps.config(), committedLedger(agreement), node);
       claims = { epoch, of: createDrbdClaims(() => deps.clock.now(), weight) };
     }
     return claims?.of;

@@ -16,10 +16,10 @@ import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Drbd, DrbdResource, Files, Millis } from '#src/host/ports.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { KnownGround } from '#src/resources/node/local-types.ts';
+import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
 import {
   answer,
   type DrbdCall,
@@ -37,7 +37,7 @@ import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './cop
 import { type DrbdDecision, decideDrbd, hasAllData, isFrozen } from './decision.ts';
 import { drbdFacts, drbdProof, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
-import { createDrbdSight } from './kernel-status.ts';
+import { createDrbdStatusCache } from './kernel-status.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
 import { connectionTo, findDrbdPeer } from './peer.ts';
@@ -57,7 +57,7 @@ export interface DrbdControllerDeps
   /** Access to DRBD; undefined on a host without it. */
   readonly drbd: Drbd | undefined;
   /** DRBD resources of cluster.xml; see Groundworks.known. */
-  readonly known: () => readonly KnownGround[];
+  readonly known: () => readonly KnownPrerequisite[];
   readonly ask: ClusterRpc['ask'];
   /** File for data that must survive a power loss; undefined if none is stored. */
   readonly inSyncPath: string | undefined;
@@ -67,7 +67,7 @@ export interface DrbdControllerDeps
   readonly nextChange: (longest: Millis) => Promise<void>;
   readonly fenceTimes: FenceTimes;
   readonly files: Files;
-  readonly runFolder: string;
+  readonly runDirectory: string;
 }
 
 export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
@@ -98,11 +98,11 @@ const RESUME_PAUSE_MS: Millis = 3_000;
 export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const { clock, config, membership, emit } = deps;
   const calls = new Map<string, DrbdCall>();
-  const notes = createDrbdNotes(deps.files, deps.runFolder, deps.log);
-  const kernelStatus = createDrbdSight(deps.drbd, clock);
+  const notes = createDrbdNotes(deps.files, deps.runDirectory, deps.log);
+  const kernelStatus = createDrbdStatusCache(deps.drbd, clock);
   const ending = new AbortController();
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began });
-  const known = (): readonly (KnownGround & { readonly name: string })[] =>
+  const known = (): readonly (KnownPrerequisite & { readonly name: string })[] =>
     deps.known().map((one) => ({ ...one, name: one.resource.attributes['resource'] ?? '' }));
   const inSync = createInSync({
     files: deps.files,
@@ -144,11 +144,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (seen === undefined || 'problem' in seen || !hasAllData(seen)) return [];
     if (membership().stallCheck.since !== undefined || !deps.quorum().quorate) return [];
     const off = config().nodes.flatMap((peer) => {
-      const before = lastFence(ledgerInForce(membership().agreement), peer.id);
+      const before = lastFence(committedLedger(membership().agreement), peer.id);
       const note = { resource, names: [peer.name], address: '' };
       if (peer.id === deps.self.id) return [];
       const key = proofKey(resource, peer.id);
-      const found = drbdProof(factsDeps, { note, peer, before, proof: notes.toldHere(key) });
+      const found = drbdProof(factsDeps, { note, peer, before, proof: notes.reportedByThisDaemon(key) });
       if (found === undefined) return [];
       notes.tell(key, found.id);
       return [peer.name];
@@ -326,8 +326,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     answer(call, clock, 'frozen');
     void saveNotes();
     const why = call.decision?.why ?? 'not decided yet';
-    if (call.saidFrozen === why) return;
-    call.saidFrozen = why;
+    if (call.lastFrozenReason === why) return;
+    call.lastFrozenReason = why;
     emitCallEvent(call, 'drbd.frozen', `not allowed to continue: ${why}`);
   }
 

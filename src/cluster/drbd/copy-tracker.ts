@@ -9,10 +9,10 @@ import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { Groundworks, KnownGround } from '#src/resources/node/local-types.ts';
+import type { KnownPrerequisite, ServicePrerequisites } from '#src/resources/node/local-types.ts';
 import { type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
 
 export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
@@ -20,8 +20,8 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   readonly boot: string;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   /** The DRBD resources of cluster.xml. */
-  readonly known: () => readonly (KnownGround & { readonly name: string })[];
-  readonly unready: Groundworks['unready'];
+  readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
+  readonly unready: ServicePrerequisites['unready'];
   readonly tell: Tell;
   /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
@@ -51,7 +51,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   const stored = (resource: string): CopyRecord | undefined =>
-    copyRecordsOf(ledgerInForce(agreement()), self.id)[resource];
+    copyRecordsOf(committedLedger(agreement()), self.id)[resource];
   const publisher = createPublisher({
     key: drbdKey(self.id),
     fact: () => (records.size === 0 ? undefined : Object.fromEntries(records)),

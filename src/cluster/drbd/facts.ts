@@ -7,7 +7,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
 import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -83,7 +83,7 @@ export function drbdFacts(
     quorum: isSure ? deps.quorum() : undefined,
     peer: {
       name: peer.name,
-      standing: nodeRecord(ledgerInForce(membership.agreement), peer.id).standing,
+      standing: nodeRecord(committedLedger(membership.agreement), peer.id).standing,
       heard: heardAs(membership.peer(peer.id)) !== undefined,
       proof: drbdProof(deps, call)?.words,
       power: power !== undefined && now - power.at < POWER_FRESH_MS ? { off: power.off } : undefined,
@@ -106,7 +106,7 @@ export function drbdProof(
   { note, peer, before, proof }: Pick<DrbdCallFacts, 'note' | 'peer' | 'before' | 'proof'>,
 ): DrbdProof | undefined {
   const membership = deps.membership();
-  const ledger = ledgerInForce(membership.agreement);
+  const ledger = committedLedger(membership.agreement);
   const { standing, incarnation, since, why, byTime } = nodeRecord(ledger, peer.id);
   const isGuarded = deps.isConfigured(note.resource) && guardsDisks(ledger, peer.id);
   const acceptsTimeout = isGuarded || !deps.isConfigured(note.resource);

@@ -1,7 +1,7 @@
 /** Caches DRBD's state for all calls, so that thirty resources that lose their peer cost only one query per second. */
 import type { Clock, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 
-export interface DrbdSight {
+export interface DrbdStatusCache {
   /** The resource's state, at most CACHE_MS old, or why it is unavailable. Undefined if the resource does not exist. */
   of(resource: string): Promise<DrbdResource | { readonly problem: string } | undefined>;
   /** Invalidates the cache. Must be called after any change to DRBD. */
@@ -10,7 +10,7 @@ export interface DrbdSight {
 
 const CACHE_MS: Millis = 1_000;
 
-export function createDrbdSight(drbd: Drbd | undefined, clock: Clock): DrbdSight {
+export function createDrbdStatusCache(drbd: Drbd | undefined, clock: Clock): DrbdStatusCache {
   let last: { readonly at: Millis; readonly answer: ReturnType<Drbd['look']> } | undefined;
   return {
     async of(resource) {

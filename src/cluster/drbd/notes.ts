@@ -17,7 +17,7 @@ export interface DrbdNotes {
   tell(key: string, proof: string): void;
   told(key: string): string | undefined;
   /** Like `told`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
-  toldHere(key: string): string | undefined;
+  reportedByThisDaemon(key: string): string | undefined;
   /** Called when the peer has reconnected since the report. */
   forgetHere(key: string): void;
   /**
@@ -73,7 +73,7 @@ export function createDrbdNotes(files: Files, directory: string, log: Log): Drbd
       reportedHere.set(key, proof);
     },
     told: (key) => reported.get(key),
-    toldHere: (key) => reportedHere.get(key),
+    reportedByThisDaemon: (key) => reportedHere.get(key),
     forgetHere: (key) => void reportedHere.delete(key),
     write(frozen) {
       if (!isRead) return writing;

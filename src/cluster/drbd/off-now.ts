@@ -1,6 +1,6 @@
 /** Proves that a node is off at this moment, which `picket drbd use-data` requires of every peer. */
 import type { NodeConfig } from '#src/config/model.ts';
-import { ledgerInForce, nodeRecord } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
@@ -24,7 +24,7 @@ export async function whyOff(
   const off = await deps.powerOff(node, cancel);
   if (off !== undefined) return isHeard() ? undefined : off;
   // A record may predate the node's last boot, so it is used only if no device reports a power state.
-  const recorded = (): NodeRecord => nodeRecord(ledgerInForce(deps.membership().agreement), node.id);
+  const recorded = (): NodeRecord => nodeRecord(committedLedger(deps.membership().agreement), node.id);
   if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
   // The node may have joined, and even left again, while its power state was being read.
   const { standing, why, byTime } = recorded();

@@ -13,7 +13,7 @@ export interface ProvenOff {
 
 export interface ProvenOffDeps {
   readonly files: Files;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** Nodes confirmed off for the resource, if the local data is up to date. They are then treated as reported. */
   readonly names: (resource: string) => Promise<readonly string[]>;
   readonly log: Log;
@@ -23,8 +23,8 @@ export interface ProvenOffDeps {
 const VALID_S = 10;
 const UPTIME = '/proc/uptime';
 
-export function createProvenOff({ files, runFolder, names, log }: ProvenOffDeps): ProvenOff {
-  const path = (resource: string): string => `${runFolder}/drbd-off-${resource}`;
+export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDeps): ProvenOff {
+  const path = (resource: string): string => `${runDirectory}/drbd-off-${resource}`;
 
   async function attempt(work: Promise<void>): Promise<void> {
     await work.catch((error: unknown) => {

@@ -10,7 +10,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
-import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalogue.ts';
+import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { harmless, oneLine } from '#src/config/harmless.ts';

@@ -8,7 +8,7 @@ import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { fenceDevices, type ListedDevice, sameDevice } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import { CALLS_PER_SHOT, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
+import { ASSUMED_OFF_MS, CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Tried } from './tests-by-fence.ts';
@@ -244,8 +244,8 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     knownFaults: () => [...failing.values()],
     looked: (node, label) => concluded.has(`${node}/${label}`),
     slowMs() {
-      const fenceMs = slowest * CALLS_PER_SHOT;
-      return fenceMs > UNSEEN_OFF_MS ? 1_000 * Math.ceil(fenceMs / 1_000) : 0;
+      const fenceMs = slowest * CALLS_PER_POWER_OFF;
+      return fenceMs > ASSUMED_OFF_MS ? 1_000 * Math.ceil(fenceMs / 1_000) : 0;
     },
     stop() {
       run += 1;

@@ -28,7 +28,7 @@ export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' 
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts & { readonly files: Pick<Files, 'read' | 'stat'> };
   /** Directory with the firmware data; see own-identity.ts. */
-  readonly dmiFolder: string | undefined;
+  readonly dmiDirectory: string | undefined;
   /** Receives this node's results for another node's devices. */
   readonly tried: (node: string, tests: readonly DeviceTest[]) => void;
 }
@@ -77,7 +77,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   async function answer(question: FenceQuestion, argument: unknown): Promise<object> {
     switch (question) {
       case 'who-are-you':
-        return ownIdentity(deps.ports, deps.dmiFolder);
+        return ownIdentity(deps.ports, deps.dmiDirectory);
       case 'fence-test-from-here': {
         const node = deps.config().nodes.find(({ name }) => name === (argument as FenceTestCommand).node);
         return { tests: node === undefined ? [] : await testFromHere(node) };

@@ -11,12 +11,12 @@ export interface OwnIdentity {
 }
 
 /** Directory in which Linux exposes the firmware data (SMBIOS). */
-export const DMI_FOLDER = '/sys/class/dmi/id';
+export const DMI_DIRECTORY = '/sys/class/dmi/id';
 
 /** Never rejects. */
 export async function ownIdentity(
   { files, commands }: { readonly files: Pick<Files, 'read' | 'stat'>; readonly commands: Commands },
-  directory: string = DMI_FOLDER,
+  directory: string = DMI_DIRECTORY,
 ): Promise<OwnIdentity> {
   const read = async (name: string): Promise<string | undefined> => {
     try {

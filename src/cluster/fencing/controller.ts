@@ -19,7 +19,7 @@ import type {
   FenceJobState,
   FenceProgress,
   FenceRequest,
-  FenceWish,
+  RequestedFenceAction,
 } from '#src/fencing/fence-types.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -50,7 +50,7 @@ export interface FenceControllerDeps
   /** The other members of the view, which are asked to fence if this node fails to. */
   readonly helpers: readonly NodeId[];
   readonly askToFence: AskToFence;
-  readonly asked: (node: NodeId) => FenceWish | undefined;
+  readonly asked: (node: NodeId) => RequestedFenceAction | undefined;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -194,7 +194,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     deps.changed();
   }
 
-  function wishFor(node: NodeId, { record }: Run): FenceWish {
+  function wishFor(node: NodeId, { record }: Run): RequestedFenceAction {
     return deps.asked(node) ?? record.wish ?? 'configured';
   }
 
@@ -217,7 +217,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     return deps.helpers.length === 0 || stored;
   }
 
-  function helpFor(id: NodeId, run: Run, action: FenceWish): FenceHelp | undefined {
+  function helpFor(id: NodeId, run: Run, action: RequestedFenceAction): FenceHelp | undefined {
     const node = nodeOf(id);
     if (node === undefined || deps.helpers.length === 0) return undefined;
     const { helpers, askToFence: ask, emit } = deps;

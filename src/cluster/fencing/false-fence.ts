@@ -13,7 +13,7 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 
 /** Whether this exact incarnation was confirmed off. */
-export function countsAsOff(ledger: Ledger, { id, incarnation }: Member): boolean {
+export function isConfirmedOff(ledger: Ledger, { id, incarnation }: Member): boolean {
   const record = nodeRecord(ledger, id);
   // A fence by timeout proves that the node owns nothing, not that it is off.
   if (record.byTime === true) return false;
@@ -52,7 +52,9 @@ export function findFalseFence({
     silentFor > MISSED_KEEPALIVES * keepalive && silentFor >= (offFor(id) ?? Infinity);
   const falselyFenced = peers.find((peer) => {
     const incarnation = heardAs(peer);
-    return incarnation !== undefined && countsAsOff(ledger, { id: peer.id, incarnation }) && !isSilent(peer);
+    return (
+      incarnation !== undefined && isConfirmedOff(ledger, { id: peer.id, incarnation }) && !isSilent(peer)
+    );
   });
   if (falselyFenced === undefined) return undefined;
   const { why } = nodeRecord(ledger, falselyFenced.id);

@@ -5,7 +5,7 @@
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { FenceHelp, FenceWish, HelpAnswer } from '#src/fencing/fence-types.ts';
+import type { FenceHelp, HelpAnswer, RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { longestRound } from '#src/fencing/one-round.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -21,7 +21,7 @@ export interface AskingDeps {
   /** The ID of the fence record. */
   readonly id: string;
   readonly node: NodeConfig;
-  readonly action: FenceWish;
+  readonly action: RequestedFenceAction;
   /** The other members of the view. */
   readonly helpers: readonly NodeId[];
   readonly nameOf: (id: NodeId) => string;

@@ -5,7 +5,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canonicalIp } from '#src/config/address.ts';
-import { isLoopback } from '#src/config/address-meanings.ts';
+import { isLoopback } from '#src/config/address-conflicts.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
 import type { Cancel, Commands, Millis } from '#src/host/ports.ts';

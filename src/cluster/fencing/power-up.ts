@@ -13,7 +13,7 @@ import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
-import type { Power } from '#src/fencing/power-look.ts';
+import type { Power } from '#src/fencing/power-state.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

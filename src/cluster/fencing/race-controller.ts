@@ -11,7 +11,7 @@ import {
   type Place,
   stepOf,
   type Turn,
-  untilOthersTurnIsOver,
+  untilPeerTurnEnds,
   untilTurn,
 } from '#src/fencing/race.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
@@ -23,7 +23,7 @@ import { type LossTimes, paceOf, type RaceInput, raceTurn, silenceOf, sinceLoss 
 
 export interface RaceControllerDeps
   extends Pick<NodeContext, 'clock' | 'config'>,
-    Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'knowsLittle'> {
+    Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'mayBeOutdated'> {
   /** The timing of the loss. Undefined if this daemon has never received a heartbeat from the peer. */
   readonly times: () => LossTimes | undefined;
   readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
@@ -31,7 +31,7 @@ export interface RaceControllerDeps
   /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
   /** See WatchdogController. */
-  readonly feedBeforeShot: () => Millis;
+  readonly feedBeforeFence: () => Millis;
   /** The delay that cluster.xml sets before fencing the peer. Both sides wait for it, so it adds to the race delay. */
   readonly grace: () => Millis;
   /** Checks whether this node is the one that is cut off. Bounded, and never rejects. */
@@ -98,14 +98,14 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
    * If this node did not feed its watchdog, the peer may have fenced early. Returns the time until that takes effect.
    */
   function delayAfterStall(): Millis {
-    return Math.max(0, deps.feedBeforeShot() + stepOf(pace()) - clock.now());
+    return Math.max(0, deps.feedBeforeFence() + stepOf(pace()) - clock.now());
   }
 
   /**
    * Whether this node may fence early. It has fed its watchdog since before the query, so the peer cannot do so too.
    */
   function isUnopposed(): boolean {
-    return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeShot() <= unopposedAt;
+    return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeFence() <= unopposedAt;
   }
 
   function peerSilence(): PeerSilence | undefined {
@@ -152,7 +152,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     },
     async againPermitted() {
       const { place } = turn();
-      if (place === 'first') await pause(clock, untilOthersTurnIsOver(pace(), elapsed(place)));
+      if (place === 'first') await pause(clock, untilPeerTurnEnds(pace(), elapsed(place)));
       const owed = delayAfterStall();
       if (owed > 0) await pause(clock, owed);
     },

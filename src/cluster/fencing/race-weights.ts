@@ -7,7 +7,7 @@ import { slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { type FenceRecord, fenceRecords, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
-import { type Pace, type Place, type Turn, turnOf, UNSEEN_OFF_MS } from '#src/fencing/race.ts';
+import { ASSUMED_OFF_MS, type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { pingTargets } from './ping-watch.ts';
@@ -25,7 +25,7 @@ export interface RaceInput {
    * the peer has not received a heartbeat from this daemon yet. In the latter case each node may have run alone for a
    * while, and the loss may predate this daemon.
    */
-  readonly knowsLittle: boolean;
+  readonly mayBeOutdated: boolean;
 }
 
 /** Each of the node's services adds one plus its priority. A migrating service is counted at its source. */
@@ -49,7 +49,7 @@ export function raceTurn(input: RaceInput): Turn {
   const place = self < peer ? 'unsure' : 'last';
   const unsure = (why: string): Turn => ({ place, why: `yielding to the peer because ${why}` });
   const turn = turnBy(input.ledger);
-  if (input.knowsLittle) return unsure('this node may have missed changes from before its daemon started');
+  if (input.mayBeOutdated) return unsure('this node may have missed changes from before its daemon started');
   const isSure = ledgerBeforeDoubt === undefined || turnBy(ledgerBeforeDoubt).place === turn.place;
   return isSure ? turn : unsure('the peer may have missed the last change in fencing priority');
 }
@@ -72,7 +72,7 @@ export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
 /** The longest time that the node took to power off in any recorded fence. */
 function offTime(ledger: Ledger, node: NodeId): Millis {
   const seen = fenceRecords(ledger).flatMap(({ record }) => (record.node === node ? seenOff(record) : []));
-  return seen.length === 0 ? UNSEEN_OFF_MS : Math.max(...seen);
+  return seen.length === 0 ? ASSUMED_OFF_MS : Math.max(...seen);
 }
 
 function seenOff({ state, alreadyOff, offMs, began, ended, agentMs }: FenceRecord): readonly Millis[] {
@@ -80,7 +80,7 @@ function seenOff({ state, alreadyOff, offMs, began, ended, agentMs }: FenceRecor
   if (offMs !== undefined) return [offMs];
   // Older versions recorded only the duration of the whole fence, including its delay.
   const whole = (ended ?? began) - began;
-  return whole > 0 && whole < UNSEEN_OFF_MS ? [whole] : [];
+  return whole > 0 && whole < ASSUMED_OFF_MS ? [whole] : [];
 }
 
 function skewOf({ keepalive }: HeartbeatConfig): Millis {

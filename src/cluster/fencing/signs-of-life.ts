@@ -6,14 +6,14 @@
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { confirmDown, picket, startDaemon } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { isOnThisHost } from '#src/config/address-meanings.ts';
+import { isOnThisHost } from '#src/config/address-conflicts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
-export interface Sight {
+export interface Observation {
   readonly self: NodeId;
   readonly config: Pick<ClusterConfig, 'nodes' | 'heartbeat'>;
   readonly peers: readonly PeerView[];
@@ -45,7 +45,7 @@ function remedy(when: string, on: string, commands: Advice | Step): Remedy {
   return { wayOut: advise`${when}; ${how}`, parts: { when, how } };
 }
 
-export function signOfLife(id: NodeId, observed: Sight): SignOfLife | undefined {
+export function signOfLife(id: NodeId, observed: Observation): SignOfLife | undefined {
   const { self, config, peers, view } = observed;
   const name = nameOfNode(config.nodes, id);
   const own = nameOfNode(config.nodes, self);
@@ -95,7 +95,7 @@ export function signOfLife(id: NodeId, observed: Sight): SignOfLife | undefined 
 }
 
 /** This node's observations about a node that sends no heartbeats. Empty if nothing else is known. */
-export function whatIsSeen(id: NodeId, observed: Sight): readonly string[] {
+export function observationsOf(id: NodeId, observed: Observation): readonly string[] {
   const power = signOfPower(id, observed);
   if (power !== undefined) return [power.what];
   const name = nameOfNode(observed.config.nodes, id);
@@ -109,12 +109,12 @@ export function whatIsSeen(id: NodeId, observed: Sight): readonly string[] {
   ];
 }
 
-function deafLinks({ deaf = new Map<number, string>(), config }: Sight): readonly string[] {
+function deafLinks({ deaf = new Map<number, string>(), config }: Observation): readonly string[] {
   return [...deaf].map(([link, why]) => `${config.heartbeat.links[link] ?? link}: ${why}`);
 }
 
 /** The first repair for an operator to make if all links on this node are down. Empty otherwise. */
-export function mendOwnLinks(observed: Sight): Advice {
+export function repairOwnLinks(observed: Observation): Advice {
   if (!isCutOff(observed)) return advise``;
   const own = nameOfNode(observed.config.nodes, observed.self);
   const check = { command: ['ip', '-brief', 'link'], on: own };
@@ -122,12 +122,12 @@ export function mendOwnLinks(observed: Sight): Advice {
 }
 
 /** Whether all links on this node are down, in which case missing heartbeats prove nothing about other nodes. */
-export function isCutOff({ deaf, config }: Sight): boolean {
+export function isCutOff({ deaf, config }: Observation): boolean {
   return deaf !== undefined && deaf.size > 0 && deaf.size >= config.heartbeat.links.length;
 }
 
 /** Advice on confirming the node down manually. This node cannot verify that, or it would have fenced the node. */
-export function confirmByHand(id: NodeId, observed: Sight): Advice {
+export function manualConfirmation(id: NodeId, observed: Observation): Advice {
   const confirm = mayConfirmDown(id, observed);
   if (confirm === undefined) return advise``;
   const name = nameOfNode(observed.config.nodes, id);
@@ -137,7 +137,7 @@ export function confirmByHand(id: NodeId, observed: Sight): Advice {
 }
 
 /** Evidence of life or, failing that, of power. In the latter case an operator must power off the host and confirm. */
-export function signOfPower(id: NodeId, observed: Sight): SignOfLife | undefined {
+export function signOfPower(id: NodeId, observed: Observation): SignOfLife | undefined {
   const alive = signOfLife(id, observed);
   if (alive !== undefined) return alive;
   const { config, peers } = observed;
@@ -165,13 +165,13 @@ export function signOfPower(id: NodeId, observed: Sight): SignOfLife | undefined
 }
 
 /** The confirm-down command for the node, if this node would currently accept it. */
-export function mayConfirmDown(id: NodeId, observed: Sight): Step | undefined {
+export function mayConfirmDown(id: NodeId, observed: Observation): Step | undefined {
   // The command would be refused while the host has power.
   if (signOfPower(id, observed) !== undefined || observed.booting?.has(id) === true) return undefined;
   return confirmDown(nameOfNode(observed.config.nodes, id));
 }
 
-function sameKey(from: string, to: string, { config, peers }: Sight): Remedy {
+function sameKey(from: string, to: string, { config, peers }: Observation): Remedy {
   const isCertain = peers.some(({ unreadAs }) => unreadAs === 'other-key');
   const what = isCertain ? 'the same key file' : 'the same name in cluster.xml and the same key file';
   return remedy(`both have ${what}`, to, copyAndRestart(config.heartbeat.auth, from, to));
@@ -189,7 +189,7 @@ function copyAndRestart(file: string, from: string, to: string): Advice {
 }
 
 /** The usual cause is a firewall, or a switch that has learned the wrong port. */
-function bothWays(self: NodeId, id: NodeId, config: Sight['config']): Remedy {
+function bothWays(self: NodeId, id: NodeId, config: Observation['config']): Remedy {
   const [from = '', to = ''] = [self, id].map(
     (one) => config.nodes.find((node) => node.id === one)?.addresses[0]?.ip,
   );

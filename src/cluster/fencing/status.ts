@@ -11,6 +11,7 @@ import {
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -19,16 +20,15 @@ import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
-  confirmByHand,
-  mendOwnLinks,
-  type Sight,
+  manualConfirmation,
+  type Observation,
+  observationsOf,
+  repairOwnLinks,
   signOfLife,
   signOfPower,
-  whatIsSeen,
 } from './signs-of-life.ts';
-import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 
-export interface FenceStatusInput extends Sight {
+export interface FenceStatusInput extends Observation {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
   /** Wall-clock ms. */
@@ -80,8 +80,8 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     since: nodeRecord(ledger, id).since,
     fencer: run && nameOfNode(config.nodes, run.by),
     hasServices: servicesOn(id, config, ledger).length > 0,
-    signs: isOpen ? whatIsSeen(id, input) : power === undefined ? [] : [power.what],
-    ownLinks: mendOwnLinks(input),
+    signs: isOpen ? observationsOf(id, input) : power === undefined ? [] : [power.what],
+    ownLinks: repairOwnLinks(input),
     remedies: [...(hasFailed && !isAlive ? [correctFile(input)] : []), ...byHand(id, run, input)],
   };
   if (fence.length === 0) return condition('fence.no-method', facts);
@@ -117,10 +117,10 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
 export function byHand(
   id: NodeId,
   run: FenceRecord | undefined,
-  input: Sight & Pick<FenceStatusInput, 'config'>,
+  input: Observation & Pick<FenceStatusInput, 'config'>,
 ): readonly Advice[] {
   const name = nameOfNode(input.config.nodes, id);
-  const confirm = confirmByHand(id, input);
+  const confirm = manualConfirmation(id, input);
   if (confirm.text !== '') return [confirm];
   const power = signOfPower(id, input);
   if (power === undefined || signOfLife(id, input) !== undefined)

@@ -34,7 +34,7 @@ export interface Baselines {
 }
 
 export function createBaselines(
-  files: Pick<Files, 'read' | 'writeDurably' | 'makeFolder' | 'remove'>,
+  files: Pick<Files, 'read' | 'writeDurably' | 'makeDirectory' | 'remove'>,
   directory: string,
 ): Baselines {
   const cache = new Map<string, Baseline>();
@@ -43,7 +43,7 @@ export function createBaselines(
     `${directory}/replaced/${encodeURIComponent(guest)}.${part === 'definition' ? 'xml' : part}`;
 
   async function write(path: string, text: string): Promise<void> {
-    await files.makeFolder(path.slice(0, path.lastIndexOf('/')), 0o700);
+    await files.makeDirectory(path.slice(0, path.lastIndexOf('/')), 0o700);
     await files.writeDurably(path, Buffer.from(text), 0o600);
   }
 

@@ -160,7 +160,7 @@ export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
         ? run(withTimeLeft(operation, began))
         : refused(`cannot migrate a guest with snapshots: ${error}`);
     },
-    async beforeComing({ resource: { name } }) {
+    async admitIncoming({ resource: { name } }) {
       if (incoming.has(name)) return;
       incoming.add(name);
       await notes.admit(name, 'coming');

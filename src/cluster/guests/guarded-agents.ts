@@ -13,15 +13,15 @@ export interface GuestCare {
   stop(operation: Operation, run: Run): Promise<OperationResult>;
   migrate(operation: Operation, run: Run): Promise<OperationResult>;
   /** Admits an incoming live migration for as long as the ledger records it. Never rejects. */
-  beforeComing(operation: Operation): Promise<void>;
+  admitIncoming(operation: Operation): Promise<void>;
 }
 
-/** Without `guestsFolder` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
+/** Without `guestsDirectory` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
 export function guardGuests(
-  { agents, guestsFolder }: Pick<NodeDeps, 'agents' | 'guestsFolder'>,
+  { agents, guestsDirectory }: Pick<NodeDeps, 'agents' | 'guestsDirectory'>,
   care: () => GuestCare,
 ): AgentRegistry {
-  if (guestsFolder === undefined) return agents;
+  if (guestsDirectory === undefined) return agents;
   const found = agents.find('vm');
   if (found === undefined) return agents;
   const guarded = guard(found, care);
@@ -46,7 +46,7 @@ function guard(agent: Agent, care: () => GuestCare): Agent {
         migrate: (operation, ...rest) =>
           care().migrate(operation, (given) => migration.migrate(given, ...rest)),
         async prepare(operation: Operation): Promise<OperationResult> {
-          await care().beforeComing(operation);
+          await care().admitIncoming(operation);
           return migration.prepare(operation);
         },
       },

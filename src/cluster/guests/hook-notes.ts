@@ -26,7 +26,7 @@ const FORMAT = '# format 1\n';
 
 /** `state` survives a reboot, `run` does not. */
 export function createGuestNotes(
-  files: Pick<Files, 'read' | 'writeDurably' | 'makeFolder' | 'remove' | 'list'>,
+  files: Pick<Files, 'read' | 'writeDurably' | 'makeDirectory' | 'remove' | 'list'>,
   directories: { readonly state: string; readonly run: string },
   log: Log,
 ): GuestNotes {
@@ -50,7 +50,7 @@ export function createGuestNotes(
     begin: () =>
       enqueue('that no guest is being started', async () => {
         own = (await files.read('/proc/self/stat')) ?? own;
-        await files.makeFolder(directories.run, 0o700);
+        await files.makeDirectory(directories.run, 0o700);
         for (const name of await files.list(directories.run))
           await files.remove(`${directories.run}/${name}`);
       }),
@@ -59,7 +59,7 @@ export function createGuestNotes(
         const lines = [...guestsOf(config)].map(([guest, { service }]) => `${guest}\t${service}\n`);
         const text = [FORMAT, ...lines.toSorted()].join('');
         if (text === listed) return;
-        await files.makeFolder(directories.state, 0o755);
+        await files.makeDirectory(directories.state, 0o755);
         const there = await files.read(list);
         if (there === undefined || Buffer.from(there).toString('utf8') !== text)
           await files.writeDurably(list, Buffer.from(text), 0o644);

@@ -18,7 +18,7 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { createBaselines } from './baselines.ts';
@@ -69,13 +69,13 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const self: Member = { id: node.self.id, incarnation: node.incarnation };
   const config = deps.config;
   const agreement = () => deps.membership().agreement;
-  const ledger = (): Ledger => ledgerInForce(agreement());
+  const ledger = (): Ledger => committedLedger(agreement());
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const commands = createGuestCommands({ ...deps, self: self.id, agents: node.agents, ports: node.ports });
   // Without this directory nothing is stored, and `care` is never called.
-  const state = node.guestsFolder;
-  const directories = { state: state ?? '', run: `${node.runFolder}/guests` };
+  const state = node.guestsDirectory;
+  const directories = { state: state ?? '', run: `${node.runDirectory}/guests` };
   const notes = createGuestNotes(files, directories, node.log);
 
   const others = (): readonly Member[] =>

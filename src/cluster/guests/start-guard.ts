@@ -6,7 +6,7 @@
 
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
+import { needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -14,7 +14,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-export interface GuardSight {
+export interface GuardContext {
   readonly config: Pick<ClusterConfig, 'services' | 'nodes'>;
   readonly self: NodeId;
   readonly nodeName: (id: NodeId) => string;
@@ -24,7 +24,7 @@ export interface GuardSight {
 }
 
 /** `coming` is true for an incoming live migration. */
-export function mayStartHere(guest: string, context: GuardSight, coming = false): GuestVerdict {
+export function mayStartHere(guest: string, context: GuardContext, coming = false): GuestVerdict {
   const service = guestsOf(context.config).get(guest)?.service;
   if (service === undefined) return { allowed: true, message: `${guest} is not in cluster.xml` };
   const verdict = (allowed: boolean, reason: Advice): GuestVerdict => {
@@ -47,11 +47,11 @@ const SEE_STATUS = advise`See ${picket('status')}`;
 function whyRefused(
   service: string,
   entry: ServiceEntry,
-  { self, nodeName, config }: GuardSight,
+  { self, nodeName, config }: GuardContext,
 ): Advice | undefined {
   const own = nodeName(self);
   const { state, owner } = entry;
-  if (needsCleaning(entry))
+  if (needsCleanup(entry))
     return advise`it is in the ${state} state (${whyOf(service, entry, config.nodes)})`;
   if (owner === self) {
     if (state === 'starting' || state === 'started') return undefined;

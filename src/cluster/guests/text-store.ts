@@ -10,7 +10,7 @@ import { checksum } from '#src/wire/checksum.ts';
 export interface TextStoreDeps {
   /** A directory that survives a reboot. */
   readonly directory: string;
-  readonly files: Pick<Files, 'read' | 'writeDurably' | 'makeFolder' | 'remove' | 'list'>;
+  readonly files: Pick<Files, 'read' | 'writeDurably' | 'makeDirectory' | 'remove' | 'list'>;
   readonly ledger: () => Ledger;
   /** The names of the managed guests. */
   readonly guests: () => Iterable<string>;
@@ -47,7 +47,7 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
   async function list(): Promise<Map<string, Millis>> {
     const found = new Map<string, Millis>();
     for (const directory of [definitions, state]) {
-      await files.makeFolder(directory, 0o700);
+      await files.makeDirectory(directory, 0o700);
       for (const name of await files.list(directory))
         if (/^[0-9a-f]{64}\.\w+$/.test(name)) found.set(`${directory}/${name}`, clock.now() + GRACE);
     }

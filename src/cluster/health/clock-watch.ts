@@ -5,7 +5,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type ClockDifference, clocksApart } from './standing.ts';
+import { type ClockDifference, findClockSkew } from './peer-warnings.ts';
 
 export interface ClockWatch {
   start(): void;
@@ -27,7 +27,7 @@ export function createClockWatch(deps: {
   let timer: Cancel = () => {};
 
   function check(): readonly ClockDifference[] {
-    const apart = clocksApart(deps.peers(), clock.wall());
+    const apart = findClockSkew(deps.peers(), clock.wall());
     for (const id of since.keys()) if (!apart.some(({ node }) => node === id)) since.delete(id);
     for (const { node } of apart) if (!since.has(node)) since.set(node, clock.now());
     return apart;

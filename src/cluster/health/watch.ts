@@ -5,7 +5,7 @@
  * that detects the failure last.
  */
 
-import { lookAtCarrier } from '#src/agents/carrier-look.ts';
+import { checkCarrier } from '#src/agents/carrier.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import {
   type HealthRecord,
@@ -161,7 +161,7 @@ async function runCheck(
 ): Promise<string> {
   switch (kind) {
     case 'carrier':
-      return lookAtCarrier(files, target);
+      return checkCarrier(files, target);
     case 'ping': {
       const answer = await pingOnce(commands, target);
       return answer === 'silent' ? `${target} does not respond` : '';

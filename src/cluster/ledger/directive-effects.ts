@@ -3,7 +3,13 @@ import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { type DirectiveRecord, isDirectiveKey } from './directive-records.ts';
-import { countsOf, type DirectiveVersions, oneMore, standsBy, takenBack } from './directive-versions.ts';
+import {
+  countsOf,
+  type DirectiveVersions,
+  hasActiveDirective,
+  liftAll,
+  oneMore,
+} from './directive-versions.ts';
 import { isServiceKey } from './records.ts';
 
 /** A service can be `frozen` or `disabled`. All other restrictions are `on`. */
@@ -95,8 +101,8 @@ export function directiveChanges(
     for (const { name, counts, restricts } of facetsOf(key)) {
       const before = countsOf(ledger.get(counts));
       const isOn = restricts(value);
-      if (isOn === standsBy(before) && !(isOn && name === again)) continue;
-      changes.set(counts, isOn ? oneMore(before, place) : takenBack(before));
+      if (isOn === hasActiveDirective(before) && !(isOn && name === again)) continue;
+      changes.set(counts, isOn ? oneMore(before, place) : liftAll(before));
     }
   }
   return changes;

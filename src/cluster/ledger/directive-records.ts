@@ -64,7 +64,7 @@ export function eitherStandby(
   plain: DirectiveRecord | undefined,
   untilReboot: DirectiveRecord | undefined,
 ): DirectiveRecord | undefined {
-  if (!isToReboot(untilReboot)) return plain;
+  if (!isRebootPending(untilReboot)) return plain;
   const { reboot, stop } = untilReboot;
   return plain === undefined ? untilReboot : { ...plain, ...(stop === true && { stop }), reboot };
 }
@@ -91,7 +91,7 @@ export function isUnmanaged(ledger: Ledger, service: string): boolean {
 }
 
 /** Whether a reboot is due or in progress, and has not failed. */
-export function isToReboot(
+export function isRebootPending(
   record: DirectiveRecord | undefined,
 ): record is DirectiveRecord & { readonly reboot: Reboot } {
   return record?.reboot !== undefined && record.reboot.failed === undefined;

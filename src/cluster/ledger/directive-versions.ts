@@ -22,7 +22,7 @@ export interface DirectiveVersions {
 }
 
 /** The place of a restriction that comes from cluster.xml rather than from an operator. */
-export const BY_NOBODY = 'nobody';
+export const FROM_CONFIG = 'nobody';
 
 export const NO_DIRECTIVES: DirectiveVersions = { said: {}, lifted: {} };
 
@@ -34,7 +34,7 @@ export function countsOf(record: Pick<LedgerRecord, 'value'> | undefined): Direc
   return isWhole ? (counts as DirectiveVersions) : { ...NO_DIRECTIVES, ...counts };
 }
 
-export function standsBy({ said, lifted }: DirectiveVersions): boolean {
+export function hasActiveDirective({ said, lifted }: DirectiveVersions): boolean {
   return Object.entries(said).some(([place, number]) => number > (lifted[place] ?? 0));
 }
 
@@ -44,7 +44,7 @@ export function oneMore({ said, lifted }: DirectiveVersions, place: string): Dir
 }
 
 /** Lifts all known directives. */
-export function takenBack({ said, lifted }: DirectiveVersions): DirectiveVersions {
+export function liftAll({ said, lifted }: DirectiveVersions): DirectiveVersions {
   return { said: {}, lifted: highest([lifted, said]) };
 }
 
@@ -58,8 +58,11 @@ export function united(sides: readonly DirectiveVersions[]): DirectiveVersions {
   };
 }
 
-export function saidBySomebody({ said, lifted }: DirectiveVersions): DirectiveVersions {
-  return { said: Object.fromEntries(Object.entries(said).filter(([place]) => place !== BY_NOBODY)), lifted };
+export function fromOperators({ said, lifted }: DirectiveVersions): DirectiveVersions {
+  return {
+    said: Object.fromEntries(Object.entries(said).filter(([place]) => place !== FROM_CONFIG)),
+    lifted,
+  };
 }
 
 /** Whether `here` includes everything in `there`. */
@@ -71,12 +74,12 @@ export function knowsAllOf(here: DirectiveVersions, there: DirectiveVersions): b
 }
 
 /** Drops lifted directives that no ledger still contains. This is safe only when no node is missing. */
-export function withoutThePast(
+export function withoutObsolete(
   counts: DirectiveVersions,
   all: readonly DirectiveVersions[],
 ): DirectiveVersions {
   const matters = ([place]: readonly [string, number]): boolean =>
-    place === BY_NOBODY || all.some(({ said }) => said[place] !== undefined);
+    place === FROM_CONFIG || all.some(({ said }) => said[place] !== undefined);
   return { ...counts, lifted: Object.fromEntries(Object.entries(counts.lifted).filter(matters)) };
 }
 

@@ -10,12 +10,12 @@ import { type Facet, facetsOf, isCounts } from './directive-effects.ts';
 import {
   countsOf,
   type DirectiveVersions,
+  fromOperators,
+  hasActiveDirective,
   knowsAllOf,
   NO_DIRECTIVES,
-  saidBySomebody,
-  standsBy,
   united,
-  withoutThePast,
+  withoutObsolete,
 } from './directive-versions.ts';
 import { isGuestKey } from './guest-records.ts';
 import { isServiceKey } from './records.ts';
@@ -41,13 +41,13 @@ export function mergeWithDirectives(
     const isFree = sides.some(
       ({ ledger, missed }) => missed.length === 0 && isFreeIn(ledger, facets.get(key)),
     );
-    const all = isFree ? known.map(saidBySomebody) : known;
-    const value = isComplete ? withoutThePast(united(all), all) : united(all);
+    const all = isFree ? known.map(fromOperators) : known;
+    const value = isComplete ? withoutObsolete(united(all), all) : united(all);
     merged.set(key, { key, stamp, value });
   }
   for (const key of merged.keys()) {
     for (const facet of facetsOf(key)) {
-      const stands = standsBy(countsOf(merged.get(facet.counts)));
+      const stands = hasActiveDirective(countsOf(merged.get(facet.counts)));
       const value = merged.get(key)?.value;
       const isRemoved = value === undefined || value === null;
       if (isRemoved || !merged.has(facet.counts) || facet.restricts(value) === stands) continue;

@@ -5,23 +5,24 @@
  * operators' restrictions survive regardless of stamps. A view that may fence records missing nodes as lost.
  */
 
+import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
 import { changedKeys, nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
+import { returnsTo } from '#src/resources/flapping.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { returnsTo } from '#src/resources/unsteady.ts';
 import { withHighestConfig } from './config-record.ts';
 import { directiveChanges } from './directive-effects.ts';
 import { inMaintenance } from './directive-records.ts';
-import { BY_NOBODY } from './directive-versions.ts';
+import { FROM_CONFIG } from './directive-versions.ts';
 import { withForeignFields } from './kept-fields.ts';
 import { mergeWithDirectives } from './merge-directives.ts';
 import {
@@ -34,18 +35,17 @@ import {
   isSilent,
   lastFenceOf,
   newFence,
-  serviceEntry,
   STOPPED_RESPONDING,
+  serviceEntry,
 } from './records.ts';
 import { withRetired } from './retired.ts';
 import { watchdogKey } from './watchdog-terms.ts';
-import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 
 /** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
   readonly text: string;
   /** The power action that an operator requested. Undefined if the cluster initiated the fence. */
-  readonly wish: FenceWish | undefined;
+  readonly wish: RequestedFenceAction | undefined;
 }
 
 export interface MergeContext {
@@ -93,7 +93,7 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   }
   const before = [...base.values()].map(({ key, value }) => [key, value] as const);
   const values = new Map<string, unknown>([...before, ...changes]);
-  for (const [key, counts] of directiveChanges(base, values, BY_NOBODY)) changes.set(key, counts);
+  for (const [key, counts] of directiveChanges(base, values, FROM_CONFIG)) changes.set(key, counts);
   const merged = new Map(base);
   const stamp = { epoch: input.epoch, version: 0 };
   const kept = withForeignFields(base, changes);

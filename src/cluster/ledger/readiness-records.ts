@@ -42,7 +42,7 @@ export function readinessRecordOf(ledger: Ledger, node: NodeId): ReadinessRecord
   return readRecord(ledger.get(readinessKey(node))?.value);
 }
 
-export function isToldNow(ledger: Ledger, node: NodeId, mine: ReadinessRecord): boolean {
+export function isReadinessStored(ledger: Ledger, node: NodeId, mine: ReadinessRecord): boolean {
   return JSON.stringify(readinessRecordOf(ledger, node)) === JSON.stringify(mine);
 }
 

@@ -10,7 +10,7 @@ import {
   type DirectiveRecord,
   directive,
   failing,
-  isToReboot,
+  isRebootPending,
   type Reboot,
   rebootKey,
 } from './directive-records.ts';
@@ -32,7 +32,7 @@ export function settleReboots(
     // `reboot` is kept to show that the node did reboot. It is omitted when an operator lifts the directive.
     if (incarnation !== undefined && incarnation.boot !== target.boot)
       settled.set(rebootKey(id), { on: false, who: '', since: now, reboot: record.reboot });
-    else if (!isToReboot(record)) continue;
+    else if (!isRebootPending(record)) continue;
     else if (incarnation !== undefined && !sameIncarnation(incarnation, target))
       settled.set(rebootKey(id), failing(record, NOT_BOOTED));
     else if (incarnation === undefined && told === undefined && gone !== undefined)
@@ -48,7 +48,7 @@ export function rebootNow(
   view: Epoch | undefined,
 ): Reboot | undefined {
   const record = directive(ledger, rebootKey(id));
-  if (!isToReboot(record) || !sameIncarnation(record.reboot.target, incarnation)) return undefined;
+  if (!isRebootPending(record) || !sameIncarnation(record.reboot.target, incarnation)) return undefined;
   // Between views no instruction is valid, and an unset `told` must not match an undefined view.
   return view !== undefined && sameEpoch(record.reboot.told, view) ? record.reboot : undefined;
 }
@@ -56,7 +56,7 @@ export function rebootNow(
 /** Whether the node's instruction to reboot is from an earlier view. It must then abort, or be instructed again. */
 export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined): boolean {
   const record = directive(ledger, rebootKey(node));
-  return isToReboot(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
+  return isRebootPending(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
 }
 
 /** When the node rejoined after the last reset that its kernel required, if any, in wall-clock ms. */

@@ -1,6 +1,6 @@
 /** The ledger records of services and fences. */
 import { legacy } from '#src/conditions/legacy.ts';
-import type { FenceWish } from '#src/fencing/fence-types.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -12,7 +12,7 @@ export interface FenceRecord {
   /** An operator requested the fence with `picket fence`. */
   readonly asked: boolean;
   /** The requested power action, kept for any coordinator that continues the fence. The default is as configured. */
-  readonly wish?: FenceWish;
+  readonly wish?: RequestedFenceAction;
   /** The node was missing at another node's startup and is probably off, so its power state is read first. */
   readonly lookFirst: boolean;
   readonly state: 'waiting' | 'running' | 'retrying' | 'fenced' | 'called-off';
@@ -48,7 +48,7 @@ export interface FenceRecord {
   /** A fence in an earlier view may have powered the node off without that being recorded. */
   readonly resumed?: boolean;
   /** The action of the fence, set until the fenced node has been powered on again. */
-  readonly restore?: FenceWish;
+  readonly restore?: RequestedFenceAction;
   /** The member that is attempting or has confirmed the fence after the coordinator's own attempts failed. */
   readonly helper?: NodeId;
   /** The fence was canceled because the node had rebooted in the meantime. */

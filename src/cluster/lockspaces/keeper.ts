@@ -30,7 +30,7 @@ export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' |
   readonly isNeeded: () => boolean;
   readonly lockManager: LockManager;
   readonly files: Files;
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly epoch: () => Epoch | undefined;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
@@ -63,7 +63,7 @@ const FOREIGN_MS: Millis = 60_000;
 
 export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeeper {
   const { lockManager, clock, log } = deps;
-  const file = createLockspaceNotes(deps.files, `${deps.runFolder}/lockspaces.json`, deps.boot);
+  const file = createLockspaceNotes(deps.files, `${deps.runDirectory}/lockspaces.json`, deps.boot);
   /** The last event of each lockspace. */
   const events = new Map<string, LockspaceEvent>();
   /** Withdrawals that are not in the notes yet. */
@@ -139,7 +139,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     hasNoNotes = known === undefined;
     const [peers, lockspaces] = [await lockManager.peers(), await lockManager.lockspaces()];
     const isUsed = peers.length > 0 || [...lockspaces.values()].some((members) => members.length > 0);
-    isForeign = await lockManager.isLedByOthers();
+    isForeign = await lockManager.isDlmControldInUse();
     if (isForeign) isRead = true;
     if (isForeign || (known === undefined && isUsed))
       throw new HostError(
@@ -158,7 +158,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const early = [...lockspaces].flatMap(([lockspace, members]) =>
       members.length === 0 ? [lockspace] : [],
     );
-    const { held, end } = await lockManager.follow(deps.runFolder, onEvent, (how) => {
+    const { held, end } = await lockManager.follow(deps.runDirectory, onEvent, (how) => {
       log.warn(
         { reason: how },
         'the process that holds the lockspaces has exited; they are blocked until they are restarted',

@@ -41,7 +41,7 @@ export interface QuorumControllerDeps
     readonly watchdogs?: Watchdogs;
     readonly kernel?: Pick<Kernel, 'carrier'>;
   };
-  readonly runFolder: string;
+  readonly runDirectory: string;
   readonly tell: WatchdogControllerDeps['tell'];
 }
 
@@ -62,7 +62,7 @@ export interface QuorumController
   permit(node: NodeId): FenceRequest['permit'];
   viewChanged(): void;
   forbidsStart(): string | undefined;
-  forbidsGroundwork(): string | undefined;
+  forbidsPrerequisites(): string | undefined;
   /** When leaving, takes down the devices that must not be up without the watchdog. False if any is still up. */
   letGo(): Promise<boolean>;
   readonly watchdog: WatchdogController | undefined;
@@ -111,7 +111,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       boot: deps.self.incarnation.boot,
       config,
       watchdogs,
-      notes: createWatchdogNotes(ports.files, `${deps.runFolder}/watchdog.json`, log),
+      notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
       supportedAt: () =>
         supportOf({
           votes: votesOf(config()),
@@ -203,7 +203,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       if (membership().agreement.isCoordinator) recheck = clock.after(1, changed);
     },
     forbidsStart,
-    forbidsGroundwork() {
+    forbidsPrerequisites() {
       if (!guardsDisks()) return undefined;
       if (hasLeft) return 'this node has left the cluster';
       if (membership().state !== 'joining') return forbidsStart();

@@ -74,7 +74,7 @@ export interface WatchdogController {
    * Feeds the watchdog now, if allowed. Returns the last time (monotonic) at which the BMC showed this node as stalled,
    * by the rule in fencing/bmc-watchdog.ts, or -Infinity if it never did.
    */
-  feedBeforeShot(): Millis;
+  feedBeforeFence(): Millis;
   /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
   forbidsStart(): string | undefined;
   /** Stops the watchdog after this node has released everything and left the cluster. */
@@ -292,7 +292,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     armed: () => watchdog !== undefined,
     guardsDisks: () => (settings ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
     feedsBmc: () => isBmc && state === 'fed',
-    feedBeforeShot() {
+    feedBeforeFence() {
       if (!isBmc) return -Infinity;
       timer();
       tick();

@@ -12,14 +12,14 @@ type Nodes = readonly { readonly id: number; readonly name: string }[];
 
 const REMOVE_CAUSE = 'first fix the cause';
 
-export function needsCleaning({ state }: Pick<ServiceEntry, 'state'>): boolean {
+export function needsCleanup({ state }: Pick<ServiceEntry, 'state'>): boolean {
   return state === 'failed' || state === 'error';
 }
 
 /** The reason for the service's state, plus the remedy if it needs an operator. `nodes` are all configured nodes. */
 export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
   const why = legacy.withoutAdvice(entry.why);
-  if (!needsCleaning(entry)) return advise`${why}`;
+  if (!needsCleanup(entry)) return advise`${why}`;
   const link = entry.foreignState === undefined ? ';' : ', or';
   const summary = entry.state === 'failed' ? `${why}${link} ${REMOVE_CAUSE}` : why;
   return { ...advise`${why}${link} ${cleanUp(id, entry, nodes)}`, summary };

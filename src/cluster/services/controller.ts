@@ -28,7 +28,7 @@ import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/serv
 import { isSettledWithout, mayRunOn, newEntry, pausedOn } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { needsCleaning } from './clean-up.ts';
+import { needsCleanup } from './clean-up.ts';
 import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
 import { type Perform, withRetries } from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
@@ -48,7 +48,7 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
   readonly submit: Submit;
   readonly perform: Perform;
   /** Records for status why a migration has not finished. */
-  readonly saidOnTheWay: (service: string, words: string) => void;
+  readonly reportMigrationProgress: (service: string, words: string) => void;
   /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** See MovingDeps. */
@@ -176,7 +176,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     const result = stepOrHold(entry, event, { now: clock.wall(), service, nodeName, maintenance });
     const restriction = result.refusal === undefined ? RESTRICTS[event.type] : undefined;
     // The command has probed all members, or the operator has vouched for those with an unclear result.
-    if (event.type === 'disable' && result.accepted && needsCleaning(entry)) runner.dropDoubts(id);
+    if (event.type === 'disable' && result.accepted && needsCleanup(entry)) runner.dropDoubts(id);
     if (event.type !== 'copy-paused') haltSecondCopies(id, result.entry);
     if (result.entry === entry && restriction === undefined) return result;
     entries.set(id, result.entry);
@@ -221,7 +221,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     entry: ServiceEntry,
     stored: Promise<boolean>,
   ): void {
-    const leavesNothing = !deps.needsGroundwork(service) && !deps.mustLend(service);
+    const leavesNothing = !deps.needsPrerequisites(service) && !deps.mustLend(service);
     if (leavesNothing || entry.state === 'error' || entry.migration !== undefined) return;
     const left = entry.owner === to ? node : to;
     if (deps.members.has(left)) runner.leftOn({ service: service.id, node: left }, stored);
@@ -273,7 +273,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     review = clock.after(REVIEW_AFTER_MS, () => {
       review = undefined;
       if (stopped) return;
-      moving.inPeace();
+      moving.whenIdle();
       armTimer();
     });
   }

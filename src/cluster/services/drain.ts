@@ -19,7 +19,7 @@ import { frozenAbove } from '#src/resources/rules/dependents.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { disableWhenClean, needsCleaning } from './clean-up.ts';
+import { disableWhenClean, needsCleanup } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
 
 export interface DrainDeps extends Pick<NodeContext, 'clock' | 'config'> {
@@ -101,7 +101,7 @@ export function createDrain(deps: DrainDeps): Drain {
     if (entry === undefined || !(mayBeCopy || mayRunOn(entry).includes(node))) return { kind: 'away' };
     if (service.only === node && standby.stop !== true) return { kind: 'away' };
     const { id } = service;
-    if (needsCleaning(entry)) {
+    if (needsCleanup(entry)) {
       const cleanUp = disableWhenClean(id, entry, deps.config().nodes);
       const plan = stays(entry.why, { ...advise`after cleaning up, run: ${cleanUp}`, manual: true });
       return entry.state === 'failed' && !entry.frozen ? { ...plan, isFailed: true } : plan;

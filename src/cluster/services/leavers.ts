@@ -14,7 +14,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
-import { cleanUp, needsCleaning } from './clean-up.ts';
+import { cleanUp, needsCleanup } from './clean-up.ts';
 
 type Known = Pick<ClusterConfig, 'services' | 'nodes'>;
 
@@ -43,7 +43,7 @@ export function stuckOn(node: NodeId, ledger: Ledger, { services, nodes }: Known
     const entry = serviceEntry(ledger, id);
     // A service in `error` may be running on any node, so no node is recorded as left until that is resolved.
     if (entry === undefined || (entry.state !== 'error' && !mayRunOn(entry).includes(node))) return [];
-    if (needsCleaning(entry)) return [{ id, why: entry.why, ends: cleanUp(id, entry, nodes) }];
+    if (needsCleanup(entry)) return [{ id, why: entry.why, ends: cleanUp(id, entry, nodes) }];
     if (entry.state !== 'started') return [];
     if (inMaintenance(ledger)) return [{ id, why: 'maintenance', ends: toRun(picket('maintenance', 'off')) }];
     return entry.frozen ? [{ id, why: 'frozen', ends: toRun(picket('thaw', id)) }] : [];

@@ -41,7 +41,7 @@ export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' |
   /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
   /** Records for status why a migration has not finished. */
-  readonly saidOnTheWay: (service: string, message: string) => void;
+  readonly reportMigrationProgress: (service: string, message: string) => void;
 }
 
 export interface Way {
@@ -92,7 +92,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
       if (!isDone(lent)) return { reason, begun: false, blameless: false };
     }
     const message = `waiting for ${nodeName(to)} to confirm that it can take the service`;
-    const answered = clock.after(REPORT_AFTER_MS, () => deps.saidOnTheWay(service, message));
+    const answered = clock.after(REPORT_AFTER_MS, () => deps.reportMigrationProgress(service, message));
     const prepared = await perform(to, service, 'prepare');
     answered();
     const begun = isDone(prepared) && current();
@@ -114,7 +114,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     if (stopped.kind === 'unknown' || stopped.ok) return RETRY_MS;
     const message = `cannot stop the leftover copy on ${nodeName(where)}: ${stopped.reason}`;
     if (!stillRuns) return message;
-    deps.saidOnTheWay(service, message);
+    deps.reportMigrationProgress(service, message);
     return STOP_RETRY_MS;
   }
 
@@ -147,7 +147,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
         const migrating = here.migrating === true;
         const probes = { source: here.state, target: there.state, migrating, ranOnTarget, waited };
         const verdict = judgeMigration(probes);
-        if (migrating) deps.saidOnTheWay(service, here.reason);
+        if (migrating) deps.reportMigrationProgress(service, here.reason);
         const message = reason || [here.reason, there.reason].filter((one) => one !== '').join('; ');
         if (verdict.kind === 'over')
           return end(verdict.outcome === 'stayed' ? stayed : verdict.outcome, message);

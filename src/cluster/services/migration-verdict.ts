@@ -6,7 +6,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { MigrationOutcome } from '#src/resources/rules/service-events.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
 
-export interface MigrationLooks {
+export interface MigrationProbes {
   readonly source: LocalState;
   readonly target: LocalState;
   /**
@@ -35,13 +35,13 @@ export type Verdict =
  */
 export const PATIENCE_MS: Millis = 10_000;
 /** How long the source's state may be unclear. A libvirtd restart there must not cause the guest to be stopped. */
-export const SOURCE_PATIENCE_MS: Millis = 30_000;
+export const SOURCE_TIMEOUT_MS: Millis = 30_000;
 /** A migration that is still in progress becomes visible on the target within this time. */
 export const CALM_MS: Millis = 5_000;
 
 const AGAIN: Verdict = { kind: 'again' };
 
-export function judgeMigration(probes: MigrationLooks): Verdict {
+export function judgeMigration(probes: MigrationProbes): Verdict {
   const { source, target, waited } = probes;
   if (probes.migrating) return AGAIN;
   const mayWait = waited < PATIENCE_MS;
@@ -55,7 +55,7 @@ export function judgeMigration(probes: MigrationLooks): Verdict {
       if (target === 'may-run') return mayWait ? AGAIN : { kind: 'stop', where: 'target' };
       return waited < CALM_MS ? AGAIN : over('stayed');
     case 'may-run':
-      if (waited < SOURCE_PATIENCE_MS) return AGAIN;
+      if (waited < SOURCE_TIMEOUT_MS) return AGAIN;
       // The copy on the target keeps running, and the leftover on the source is stopped.
       return target === 'running' ? { kind: 'stop', where: 'source' } : over('unclear');
   }

@@ -50,7 +50,7 @@ export interface OrderExecutor {
   /**
    * Whether this node is certain that it owns the service, and may therefore restart its resources without a command.
    */
-  mayMend(service: string): boolean;
+  mayRestartResources(service: string): boolean;
   /** Why this node cannot trust its own state enough to start anything. Undefined if it can. */
   doubts(): string | undefined;
   /** Reports to the coordinator if the local parts that are down differ from the ledger. */
@@ -264,7 +264,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         return 'this node has stalled and has not confirmed its membership yet';
       return deps.forbidsStart();
     },
-    mayMend(service) {
+    mayRestartResources(service) {
       const { activeView, ledger } = deps.agreement();
       const entry = serviceEntry(ledger, service);
       if (activeView === undefined || deps.restarting()) return false;

@@ -8,6 +8,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { pausedUntil, returnsTo } from '#src/resources/flapping.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';
 import { frozenAbove } from '#src/resources/rules/dependents.ts';
 import {
@@ -31,7 +32,6 @@ import {
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
-import { pausedUntil, returnsTo } from '#src/resources/unsteady.ts';
 
 /** The facts about nodes that affect placement, other than the services on them. */
 export interface NodeFacts {
@@ -52,7 +52,7 @@ export interface NodeFacts {
   /** The service's unmet prerequisites on the node. Called only for services that have prerequisites. */
   readonly unready: (node: NodeId, service: ServiceConfig) => Unready;
   /** Whether the service has prerequisites that must be ready before it can start. */
-  readonly needsGroundwork: (service: ServiceConfig) => boolean;
+  readonly needsPrerequisites: (service: ServiceConfig) => boolean;
   /** Why the node fails the health check. Undefined if it passes. */
   readonly unhealthy: (node: NodeId, check: string) => Unhealthy | undefined;
 }
@@ -204,7 +204,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
 
   /** Why a node lacks the service's prerequisites. A move from a live owner has stricter requirements than a start. */
   function whyUnready(service: ServiceConfig): (node: NodeId) => string | undefined {
-    if (!deps.needsGroundwork(service)) return () => undefined;
+    if (!deps.needsPrerequisites(service)) return () => undefined;
     const owner = index().entry(service.id)?.owner ?? 0;
     return (node) => {
       if (!deps.members.has(node)) return undefined;

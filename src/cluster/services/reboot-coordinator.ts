@@ -4,7 +4,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { failing, isToReboot, type Reboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import { failing, isRebootPending, type Reboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -48,7 +48,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
 
   function find(node: NodeId): Reboot | undefined {
     const record = directives.reboot(node);
-    return isToReboot(record) ? record.reboot : undefined;
+    return isRebootPending(record) ? record.reboot : undefined;
   }
 
   function isGoing(node: NodeId): boolean {
@@ -91,7 +91,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
   /** Advances a node's reboot by one step. Returns the latest time for the next check, if one is needed. */
   function advance(node: NodeId): Millis | undefined {
     const record = directives.reboot(node);
-    if (!isToReboot(record)) return undefined;
+    if (!isRebootPending(record)) return undefined;
     const { reboot } = record;
     const isInstructed = sameEpoch(reboot.told, view.epoch);
     // A leaving node is about to be gone, or will report that it stays.

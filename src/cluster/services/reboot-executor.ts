@@ -7,7 +7,7 @@
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Member } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -39,7 +39,7 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
 
   function isInstructed(): boolean {
     const { agreement } = deps.membership();
-    const reboot = rebootNow(ledgerInForce(agreement), self, agreement.activeView?.epoch);
+    const reboot = rebootNow(committedLedger(agreement), self, agreement.activeView?.epoch);
     // A host that needs a reset cannot shut down, so another member fences it.
     return reboot !== undefined && reboot.reset === undefined;
   }

@@ -10,8 +10,9 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { pausedUntil } from '#src/resources/flapping.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
-import { frozenAbove, mustMakeWay, stopWaves } from '#src/resources/rules/dependents.ts';
+import { dependencyStopReason, frozenAbove, stopWaves } from '#src/resources/rules/dependents.ts';
 import {
   type FailbackInput,
   failbackMove,
@@ -25,7 +26,6 @@ import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { isExclusive, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { pausedUntil } from '#src/resources/unsteady.ts';
 import type { NodeFacts, RankOptions } from './placer.ts';
 
 export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
@@ -47,7 +47,7 @@ export interface Relocation {
   /** Makes the urgent moves: off leaving or unhealthy nodes, and for services whose dependency is stopping. */
   atOnce(): void;
   /** Makes the moves that can wait: one at a time, and none while any service is in transition. */
-  inPeace(): void;
+  whenIdle(): void;
   /** The next time (wall-clock ms) at which a timer is due. `placedAt` is the time of the last placement. */
   next(placedAt: Millis): Millis | undefined;
   /** The running services that move together with this one. */
@@ -99,7 +99,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     while (again) {
       again = false;
       for (const service of index().dependent) {
-        const why = mustMakeWay(index(), service);
+        const why = dependencyStopReason(index(), service);
         const before = index().entry(service.id);
         if (why === undefined || before === undefined || !deps.members.has(before.owner)) continue;
         apply(service.id, { type: 'withdraw', why });
@@ -303,7 +303,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
       moveFromUnhealthy();
       withdrawDependents();
     },
-    inPeace() {
+    whenIdle() {
       if (movesBlocked() !== undefined || !isIdle()) return;
       if (!resolveConflict() && !gatherElsewhere()) failBack();
       withdrawDependents();

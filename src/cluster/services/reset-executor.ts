@@ -5,7 +5,7 @@
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { ledgerInForce } from '#src/membership/ledger.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 
@@ -32,7 +32,7 @@ export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
     const { agreement } = deps.membership();
     const { epoch, members } = agreement.activeView ?? { epoch: undefined, members: [] };
     const member = members.find((one) => one.id === id);
-    const { reset: why, target } = (member && rebootNow(ledgerInForce(agreement), member, epoch)) ?? {};
+    const { reset: why, target } = (member && rebootNow(committedLedger(agreement), member, epoch)) ?? {};
     if (why === undefined || target === undefined) return undefined;
     const others = members.map((one) => one.id).filter((other) => other !== id);
     const fencer = epoch?.proposer === id ? Math.min(...others) : epoch?.proposer;

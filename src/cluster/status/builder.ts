@@ -12,7 +12,7 @@ import type {
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits } from '#src/cluster/fencing/status.ts';
-import { isToReboot, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -20,7 +20,7 @@ import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
-import { wayBack } from '#src/conditions/remedies.ts';
+import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -38,13 +38,13 @@ import {
   standbyField,
 } from './directives.ts';
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
+import { restartsField } from './flapping.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
-import { restartsField } from './unsteady.ts';
 import { unstoredWarnings } from './unstored.ts';
-import { toldByOthers } from './warnings.ts';
+import { publishedByPeers } from './warnings.ts';
 
 export interface StatusInput
   extends StartUpInput,
@@ -159,7 +159,7 @@ function allWarnings(input: StatusInput): readonly Condition[] {
     ...deviceWarnings(input),
     ...restrictionWarnings(input),
     ...input.warnings,
-    ...toldByOthers(input),
+    ...publishedByPeers(input),
     ...versionWarnings(input),
   ].map((warning) => {
     const since = warning.since ?? input.sinceOf?.(warning.text);
@@ -243,7 +243,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     peer: node.id === self ? 'self' : (peer?.state ?? 'unknown'),
     ...(version !== undefined && { version }),
     since: record.since === 0 ? now : record.since,
-    ...whyAway(node, input),
+    ...offlineReason(node, input),
     ...standbyField(ledger, node.id),
     ...healthField(input, node.id),
     fencing: nodeFencing(node, input),
@@ -253,7 +253,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
 }
 
 /** The reason for a node's standing and, if the node is offline, how it rejoins. */
-function whyAway(
+function offlineReason(
   { id, name, addresses }: NodeConfig,
   input: StatusInput,
 ): Pick<NodeStatus, 'why' | 'summary' | 'steps'> {
@@ -265,8 +265,8 @@ function whyAway(
     command: ['ping', '-c', '3', addresses[0]?.ip ?? name],
     on: nameOfNode(input.config.nodes, input.self),
   };
-  const boots = standing === 'fenced' || isToReboot(standbyDirective(input.ledger, id));
-  const back = advise`${wayBack(name, boots)}. To test connectivity, run: ${ping}`;
+  const boots = standing === 'fenced' || isRebootPending(standbyDirective(input.ledger, id));
+  const back = advise`${rejoinAdvice(name, boots)}. To test connectivity, run: ${ping}`;
   const { text, steps } = why === '' ? back : advise`${why}; ${back}`;
   return { why: text, summary: why, steps };
 }

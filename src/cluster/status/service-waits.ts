@@ -1,6 +1,6 @@
 /** The waits of services: for a node that can run them, or for other services to stop first. */
 
-import { cleanUp, needsCleaning } from '#src/cluster/services/clean-up.ts';
+import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -14,8 +14,8 @@ import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { flappingWait } from './flapping.ts';
 import { turnedOff } from './service-why.ts';
-import { unsteadyWait } from './unsteady.ts';
 
 export interface ServiceWaitsInput {
   readonly config: ClusterConfig;
@@ -42,7 +42,7 @@ export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
     const below = dependencyWait(service, input);
     const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
     const place = below.length > 0 ? below : placed(service, input);
-    const flapping = unsteadyWait(service, input.entry(service.id), input);
+    const flapping = flappingWait(service, input.entry(service.id), input);
     return [...(place.length === 0 ? flapping : place), ...stopWait(service, input)];
   });
   return [...single, ...undecided(input)];
@@ -161,7 +161,7 @@ function stopWait(
   const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
     const record = entry(dependent);
     if (record === undefined || record.owner !== entry(id)?.owner) return [];
-    if (needsCleaning(record)) return [advise`${dependent}: ${cleanUp(dependent, record, config.nodes)}`];
+    if (needsCleanup(record)) return [advise`${dependent}: ${cleanUp(dependent, record, config.nodes)}`];
     return record.frozen ? [toRun(picket('thaw', dependent))] : [];
   });
   return [condition('service.stop-delayed', { service: id, cause: `${why}${cause}`, remedies, since })];

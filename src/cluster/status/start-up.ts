@@ -2,12 +2,12 @@
 
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import {
-  confirmByHand,
-  mendOwnLinks,
-  type Sight,
+  manualConfirmation,
+  type Observation,
+  observationsOf,
+  repairOwnLinks,
   signOfLife,
   signOfPower,
-  whatIsSeen,
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -20,7 +20,7 @@ import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { agreementWaits } from './unstored.ts';
 
-export interface StartUpInput extends Omit<Sight, 'config'> {
+export interface StartUpInput extends Omit<Observation, 'config'> {
   readonly config: ClusterConfig;
   readonly self: NodeId;
   /** Wall clock. */
@@ -61,7 +61,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
       missing.filter((id) => signOfLife(id, input) !== undefined),
       input,
     ),
-    signs: missing.flatMap((id) => whatIsSeen(id, input)),
+    signs: missing.flatMap((id) => observationsOf(id, input)),
     since,
   };
   if (decision.decision.kind === 'wait-initdead') {
@@ -78,7 +78,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     return [condition('view.missing-nodes', { ...facts, until: after === '' ? null : until, ends })];
   }
   const down = joined(
-    missing.map((id) => confirmByHand(id, input)),
+    missing.map((id) => manualConfirmation(id, input)),
     '; ',
   );
   return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
@@ -92,7 +92,7 @@ function untilJoined(missing: readonly NodeId[], input: StartUpInput): Advice {
     input.silent?.has(id) === true && input.booting?.has(id) !== true;
   const how = unexplained.some(isUnreachable) ? ' (power it on, or check its cables and the switch)' : '';
   const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} joins${how}`;
-  return joined([mendOwnLinks(input), ...reasons, others], '; ');
+  return joined([repairOwnLinks(input), ...reasons, others], '; ');
 }
 
 function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {

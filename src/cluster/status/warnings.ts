@@ -7,7 +7,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
-export function toldByOthers({
+export function publishedByPeers({
   config,
   self,
   view,

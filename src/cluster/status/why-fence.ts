@@ -1,7 +1,12 @@
 /** The last fence of a node for `picket why`: the observations, the actions, the progress and the remedies. */
 
 import type { Why } from '#src/api/types/status.ts';
-import { mendOwnLinks, type Sight, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
+import {
+  type Observation,
+  observationsOf,
+  repairOwnLinks,
+  signOfLife,
+} from '#src/cluster/fencing/signs-of-life.ts';
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -12,7 +17,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-interface FenceInput extends Sight {
+interface FenceInput extends Observation {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
   /** Path of cluster.xml on this node. */
@@ -27,7 +32,7 @@ function lastFence(node: NodeId, { ledger }: Pick<FenceInput, 'ledger'>): FenceR
 export function fenceProgress(node: NodeId, input: FenceInput): readonly string[] {
   const name = nameOf(node, input);
   const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
-  const hosts = whatIsSeen(node, input);
+  const hosts = observationsOf(node, input);
   if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   const fence = lastFence(node, input);
   if (fence === undefined) return [];
@@ -38,7 +43,7 @@ export function fenceProgress(node: NodeId, input: FenceInput): readonly string[
 }
 
 /** The remedies for a lost node; empty while the fence may still succeed without intervention. */
-export function fenceWayOut(node: NodeId, input: FenceInput): readonly Advice[] {
+export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[] {
   const name = nameOf(node, input);
   const sign = signOfLife(node, input);
   if (sign !== undefined && sign.wayOut.text !== '') return [advise`${name} is admitted when ${sign.wayOut}`];
@@ -47,7 +52,7 @@ export function fenceWayOut(node: NodeId, input: FenceInput): readonly Advice[] 
   if (hasMethod && !hasFailed) return [];
   // The safe remedies come first.
   const remedies = [
-    mendOwnLinks(input),
+    repairOwnLinks(input),
     correctFile(input),
     alternatives(byHand(node, lastFence(node, input), input)),
   ];

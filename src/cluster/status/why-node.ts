@@ -1,22 +1,22 @@
 /** Explains why a node is a member, lost, fenced, offline or waiting, and what to do about it. */
 
 import type { StatusDocument, Why } from '#src/api/types/status.ts';
-import { type Sight, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
-import { byWhom, isToReboot, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { type Observation, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import { byWhom, isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
-import { endingText, wayBack } from '#src/conditions/remedies.ts';
+import { endingText, rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { fenceFacts, fenceProgress, fenceWayOut } from './why-fence.ts';
+import { fenceFacts, fenceProgress, fenceRemedies } from './why-fence.ts';
 import { backFromStandby } from './why-restricted.ts';
 
-export interface WhyInput extends Sight {
+export interface WhyInput extends Observation {
   readonly config: ClusterConfig;
   /** Path of cluster.xml on this node. */
   readonly configFile: string;
@@ -55,7 +55,7 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
   const { id, name } = node;
   const { standing, since: at, why } = nodeRecord(ledger, id);
   const since = at === 0 ? null : at;
-  const uncertain = blindness(input);
+  const uncertain = whyStateUnknown(input);
   const isHere = view?.members.some((one) => one.id === id) === true;
   if (uncertain !== undefined && (id === self || isHere))
     return { is: 'is waiting', since: null, ...uncertain };
@@ -67,7 +67,7 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
   const alive = sign === undefined || sign.wayOut.text === '' ? [] : [sign];
   const found = { since, because: [why, ...alive.map(({ what }) => what)] };
   const admission = alive.map(({ wayOut }) => advise`it is admitted when ${wayOut}`);
-  const back = wayBack(name, standing === 'fenced' || isToReboot(standbyDirective(ledger, id)));
+  const back = rejoinAdvice(name, standing === 'fenced' || isRebootPending(standbyDirective(ledger, id)));
   switch (standing) {
     case 'member':
       return member(node, input, found);
@@ -79,7 +79,7 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
         is: 'is lost',
         since,
         because: [why, ...held, ...fenceProgress(id, input)],
-        next: fenceWayOut(id, input),
+        next: fenceRemedies(id, input),
       };
     }
     case 'held':
@@ -112,7 +112,7 @@ function member(
     .filter((warning) => !hasCode(warning, 'node.standby'))
     .map(({ text, steps }) => ({ text, steps }));
   // A pending reboot has its own wait, which explains how it ends and how to cancel it.
-  if (standby === undefined || isToReboot(standby)) {
+  if (standby === undefined || isRebootPending(standby)) {
     const because = [...found.because, ...links, ...problems, ...fencing];
     return { is: 'is a member', since: found.since, because, next: others };
   }
@@ -133,7 +133,7 @@ function member(
  * Why this node cannot report the current state: without a view or quorum, its ledger may be outdated. Undefined if it
  * has both.
  */
-export function blindness({ view, status }: WhyInput): Pick<Finding, 'because' | 'next'> | undefined {
+export function whyStateUnknown({ view, status }: WhyInput): Pick<Finding, 'because' | 'next'> | undefined {
   if (view !== undefined && status.view?.quorate !== false) return undefined;
   const reason = status.view?.reason ?? '';
   const why = view === undefined ? 'has no view of the cluster' : `has no quorum (${reason})`;

@@ -4,7 +4,7 @@ import {
   byWhom,
   type DirectiveRecord,
   directive,
-  isToReboot,
+  isRebootPending,
   LOCK,
   MAINTENANCE,
 } from '#src/cluster/ledger/directive-records.ts';
@@ -49,7 +49,7 @@ export function restrictions(
 /** How a standby ends. A standby for a reboot ends automatically, and `picket online` cancels the reboot. */
 export function backFromStandby(name: string, standby: DirectiveRecord): Advice {
   const online = picket('online', name);
-  return isToReboot(standby)
+  return isRebootPending(standby)
     ? advise`${name} accepts services again after it has rebooted. To cancel the reboot, run: ${online}`
     : advise`to take ${name} out of standby, run: ${online}`;
 }

@@ -3,7 +3,7 @@
 import type { Explanation, Why } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { cleanUp, needsCleaning, whyOf } from '#src/cluster/services/clean-up.ts';
+import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -11,14 +11,14 @@ import { correctFile } from '#src/conditions/remedies.ts';
 import { mentions } from '#src/conditions/words.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { currentFlapping } from '#src/resources/flapping.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { causeOf, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
-import type { Choice, ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
-import { unsteadyNow } from '#src/resources/unsteady.ts';
-import { unsteadyWords } from './unsteady.ts';
-import { fenceFacts, fenceProgress, fenceWayOut, nameOf } from './why-fence.ts';
-import { blindness, type Finding, type WhyInput } from './why-node.ts';
-import { summariesOf, whyNotHome } from './why-not-home.ts';
+import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
+import { flappingText } from './flapping.ts';
+import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
+import { summariesOf, whyNotOnPreferredNode } from './why-no-failback.ts';
+import { type Finding, type WhyInput, whyStateUnknown } from './why-node.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 
 type Facts = Why['known'];
@@ -42,19 +42,19 @@ function explainState(given: Case): Finding {
   const { entry, input } = given;
   const { owner, state, told } = entry;
   const where = owner === 0 ? '' : ` on ${nameOf(owner, input)}`;
-  const uncertain = blindness(input);
+  const uncertain = whyStateUnknown(input);
   if (uncertain !== undefined) {
     const because = [...uncertain.because, `last known state: ${state}${where}`];
     return { is: 'is in an unknown state', since: null, because, next: uncertain.next };
   }
-  if (needsCleaning(entry)) return stuck(given, where);
+  if (needsCleanup(entry)) return stuck(given, where);
   if (mayRunOn(entry).some((node) => nodeRecord(input.ledger, node).standing === 'lost'))
     return orphaned(given);
   if (state === 'disabled')
     return off(given, 'is disabled', told?.verb === 'disable' ? `${operator(told)} disabled it` : entry.why);
   if (entry.held)
     return off(given, 'is stopped', `${operator(told)} stopped it until the next cluster change`);
-  const series = unsteadyNow(entry, input.status.at);
+  const series = currentFlapping(entry, input.status.at);
   if (series !== undefined && (owner !== 0 || state === 'recovering')) return unsteady(given, series);
   if (owner === 0) return waiting(given);
   if (state === 'started') return running(given, where);
@@ -72,10 +72,10 @@ function off({ service, entry, input }: Case, is: string, why: string): Finding 
   return { is, since: entry.since, because: [why, ...restricted.map((one) => one.why)], next };
 }
 
-function unsteady({ service: { id }, entry, explained, input }: Case, series: Unsteady): Finding {
+function unsteady({ service: { id }, entry, explained, input }: Case, series: Flapping): Finding {
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
-  const { where, why, everywhere } = unsteadyWords(entry, series, nodeName, members);
+  const { where, why, everywhere } = flappingText(entry, series, nodeName, members);
   const others = everywhere
     ? []
     : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);
@@ -134,7 +134,7 @@ function orphaned({ service: { id }, entry, input, explained }: Case): Finding {
       ...follows,
       ...fenceProgress(lost, input),
     ],
-    next: [...fenceWayOut(lost, input), ...restricted.map(({ end }) => end)],
+    next: [...fenceRemedies(lost, input), ...restricted.map(({ end }) => end)],
   };
 }
 
@@ -203,7 +203,7 @@ function running({ service, entry, input, explained }: Case, where: string): Fin
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
       ? [`it was restarted on the same node after a failure: ${failure.why}`]
       : [];
-  const home = whyNotHome(service, entry, input, explained);
+  const home = whyNotOnPreferredNode(service, entry, input, explained);
   const restricted = restrictions(id, entry, input.ledger, home.next.length > 0);
   return {
     is: entry.frozen ? `is assumed to be running${where}` : `is running${where}`,

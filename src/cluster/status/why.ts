@@ -6,7 +6,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { Explanation, Why } from '#src/api/types/status.ts';
-import type { Sight } from '#src/cluster/fencing/signs-of-life.ts';
+import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceNear } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
@@ -23,7 +23,7 @@ export async function answerWhy(
   { agents, ports: { clock } }: { readonly agents: AgentRegistry; readonly ports: { readonly clock: Clock } },
   { managed: config, path: configFile }: { readonly managed: ClusterConfig; readonly path: string },
   membership: Pick<Membership, 'agreement' | 'peers'>,
-  watches: { readonly sight: () => Pick<Sight, 'booting' | 'powered' | 'silent' | 'deaf'> },
+  watches: { readonly sight: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'> },
   name: string,
 ): ReturnType<ClusterControl['why']> {
   const { ledger, activeView: view } = membership.agreement;

@@ -24,7 +24,7 @@ export function keepsPower({ devices }: FenceMethod): boolean {
 }
 
 /** Reports each fence device that needs a matching entry in `<unfence>` and has none. */
-export function reportNotGivenBack(
+export function reportMissingUnfence(
   node: XmlElement,
   { fence, unfence }: { readonly fence: readonly FenceMethod[]; readonly unfence: readonly FenceDevice[] },
   problems: Problems,

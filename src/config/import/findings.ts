@@ -21,7 +21,7 @@ export interface Findings {
   problem(place: Place, message: string): void;
 }
 
-export const REMARK_HINT = 'if this is the start of a comment, put # before it';
+export const COMMENT_HINT = 'if this is the start of a comment, put # before it';
 
 export function createFindings(): Findings {
   const notes: Finding[] = [];

@@ -3,9 +3,9 @@
 import { canonicalIp, unusableIp } from '#src/config/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Findings, hinted, type Place, REMARK_HINT } from './findings.ts';
+import { COMMENT_HINT, type Findings, hinted, type Place } from './findings.ts';
 import { type Directive, parseHeartbeatTime, readDirectives, type SourceText } from './ha-cf-lines.ts';
-import { isMark, withoutRemark } from './remarks.ts';
+import { isMark, withoutComment } from './remarks.ts';
 
 export interface Given<T> {
   readonly value: T;
@@ -155,7 +155,7 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
     const read = Object.hasOwn(READERS, word) ? READERS[word] : undefined;
     if (read !== undefined) {
       const before = findings.problems.length;
-      const meant = withoutRemark(directive, findings);
+      const meant = withoutComment(directive, findings);
       if (word === 'node' && findings.problems.length > before) draft.hasAllNodes = false;
       if (meant !== undefined) read(meant, draft, findings);
     } else if (Object.hasOwn(SKIPPED, word)) findings.note(place, `${word} is skipped: ${SKIPPED[word]}`);
@@ -163,7 +163,7 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
       const message = `"${written}" is not an ha.cf directive`;
       findings.problem(
         place,
-        isMark(written) ? `${message}; ${REMARK_HINT}` : hinted(message, didYouMean(word, known)),
+        isMark(written) ? `${message}; ${COMMENT_HINT}` : hinted(message, didYouMean(word, known)),
       );
     }
   }

@@ -1,6 +1,6 @@
 /** Detects comments that lack a `#`, as in `node alpha <== the first`. Heartbeat parsed their words as values. */
 import { PATTERNS } from '#src/config/attribute-values.ts';
-import { type Findings, REMARK_HINT } from './findings.ts';
+import { COMMENT_HINT, type Findings } from './findings.ts';
 import { type Directive, valuesOf } from './ha-cf-lines.ts';
 
 /** The start of a comment: `<==`, `//`, `--`, `(first)`, `;`. Excludes `*` (all hosts) and `,` (a separator). */
@@ -19,7 +19,7 @@ const NAMES: Readonly<Record<string, string>> = {
 const FREE = new Set(['stonith', 'stonith_host', 'respawn', 'failfast']);
 
 /** Truncates a directive at the first word that cannot belong to it. Returns undefined if no names remain. */
-export function withoutRemark(directive: Directive, findings: Findings): Directive | undefined {
+export function withoutComment(directive: Directive, findings: Findings): Directive | undefined {
   const { word, words, place } = directive;
   if (FREE.has(word)) return directive;
   const isStrange = (value: string): boolean =>
@@ -33,7 +33,7 @@ export function withoutRemark(directive: Directive, findings: Findings): Directi
       place,
       `the text starting at "${words[at]}" is treated as a comment; start comments with #`,
     );
-  else findings.problem(place, `"${words[at]}" is not a valid ${what}; ${REMARK_HINT}`);
+  else findings.problem(place, `"${words[at]}" is not a valid ${what}; ${COMMENT_HINT}`);
   return what !== undefined && kept.length === 0
     ? undefined
     : { ...directive, words: kept, values: valuesOf(kept) };

@@ -2,7 +2,7 @@
 
 import { placeOf } from '#src/config/levels.ts';
 import { suggestion } from '#src/config/suggest.ts';
-import { type Findings, hinted, type Place, REMARK_HINT } from './findings.ts';
+import { COMMENT_HINT, type Findings, hinted, type Place } from './findings.ts';
 import type { HaCf } from './ha-cf.ts';
 import { readGroups, type SourceText } from './ha-cf-lines.ts';
 import { isMark } from './remarks.ts';
@@ -69,7 +69,7 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
     if (node === undefined) {
       const message = `"${first}" is not a node in ${haCf.file}`;
       if (isMark(first)) {
-        findings.problem(place, `${message}; ${REMARK_HINT}`);
+        findings.problem(place, `${message}; ${COMMENT_HINT}`);
         return [];
       }
       if (isScript(first)) {
@@ -85,7 +85,7 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
     const mark = rest.findIndex(isMark);
     const words = mark === -1 ? rest : rest.slice(0, mark);
     if (mark !== -1)
-      findings.problem(place, `"${rest[mark]}" is neither an address nor a script; ${REMARK_HINT}`);
+      findings.problem(place, `"${rest[mark]}" is neither an address nor a script; ${COMMENT_HINT}`);
     const resources = words.flatMap((word) => {
       const result = convertScript(word, systemd);
       if ('problem' in result) findings.problem(place, result.problem);

@@ -112,7 +112,7 @@ export function secretsOf(text: string, secret: (attribute: string) => boolean):
 }
 
 /** Redacts any secrets that the problem messages quote. */
-export function discreetProblems(
+export function redactProblems(
   problems: readonly ConfigProblem[],
   text: string,
   agents: AgentRegistry,

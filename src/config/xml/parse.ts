@@ -6,8 +6,8 @@ import { SaxesParser } from 'saxes';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems, type Place, type Problems, sortProblems } from '#src/config/problems.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
-import { findSlips } from '#src/config/xml/slips/find-slips.ts';
-import { MOST_SLIPS, type Slips, unhidden } from '#src/config/xml/slips/notes.ts';
+import { findSyntaxErrors } from '#src/config/xml/slips/find-syntax-errors.ts';
+import { MAX_SYNTAX_ERRORS, type Slips, unhidden } from '#src/config/xml/slips/notes.ts';
 import { ODD_BLANKS } from '#src/config/xml/slips/odd-characters.ts';
 import type { XmlElement } from './element.ts';
 import { createLocator, type Position } from './positions.ts';
@@ -58,8 +58,8 @@ export function parseXml(text: string, file: string): XmlResult {
   if (first.good)
     return { root: first.tags.root(), problems: sortProblems([...problems.list, ...first.list]) };
   const lineOf = (index: number): number => locate(index).line;
-  const repaired = read(findSlips(given, true, lineOf));
-  const { tags, list } = repaired.tags.paired() ? repaired : read(findSlips(given, false, lineOf));
+  const repaired = read(findSyntaxErrors(given, true, lineOf));
+  const { tags, list } = repaired.tags.paired() ? repaired : read(findSyntaxErrors(given, false, lineOf));
   const all = sortProblems([...problems.list, ...list]);
   if (!tags.broken()) return { root: tags.root(), problems: all };
   return { root: undefined, problems: all.filter(({ severity }) => severity === 'error') };
@@ -97,7 +97,8 @@ function parse(
   const parser = new SaxesParser({ position: false });
   const lines = new Set<number>();
   const complain = (): void => {
-    if (slips === undefined || tags.lost() || problems.list.length > MOST_SLIPS) throw new StopParsing();
+    if (slips === undefined || tags.lost() || problems.list.length > MAX_SYNTAX_ERRORS)
+      throw new StopParsing();
   };
   let reported = 0;
   const reportUpTo = (before: number): void => {

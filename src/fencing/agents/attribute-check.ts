@@ -11,9 +11,9 @@ import { didYouMean } from '#src/config/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import {
   asLibraryReads,
-  presentName,
+  currentAttributeName,
   readsByLibrary,
-  withPresentNames,
+  withCurrentNames,
 } from '#src/fencing/drivers/attributes.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import { type AgentMetadata, type AgentParameter, type ParameterNames, parameterNames } from './metadata.ts';
@@ -52,10 +52,10 @@ export function checkAttributes(
   const { device, element, template, node } = use;
   const templateLabel = `fencedevice "${device.name}"`;
   const label = `device "${device.name}" of node "${node}"`;
-  const given = withPresentNames(device.agent, device.attributes);
+  const given = withCurrentNames(device.agent, device.attributes);
   /** Returns the name under which the agent receives an attribute, which differs if the configured name is obsolete. */
   const read = (name: string): string =>
-    given[name] === undefined ? (presentName(device.agent, name) ?? name) : name;
+    given[name] === undefined ? (currentAttributeName(device.agent, name) ?? name) : name;
   const { agent } = device;
   checkElement({ element: template, label: templateLabel, agent, read, names }, problems);
   checkElement({ element, label, agent, read, names }, problems);

@@ -23,7 +23,7 @@ export interface AgentCheckPorts extends ProgramPorts {
 const CONCURRENCY = 4;
 const VALIDATE_TIMEOUT: Millis = 10_000;
 /** Whether it is safe to run an agent only for its metadata. cluster.xml could name any program, even `reboot`. */
-export function mayBeAsked(agent: string): boolean {
+export function isSafeToQuery(agent: string): boolean {
   return agent.slice(agent.lastIndexOf('/') + 1).startsWith('fence_');
 }
 
@@ -37,7 +37,7 @@ export async function checkAgents(
     (agent) => idleAgent(agent) === undefined,
   );
   const described = new Map<string, AgentDescription>();
-  const describing = each(names.filter(mayBeAsked), async (agent) => {
+  const describing = each(names.filter(isSafeToQuery), async (agent) => {
     described.set(agent, await describeAgent(ports, agent));
   });
   const canValidate = ({ device }: DeviceUse): boolean => {

@@ -25,17 +25,17 @@ const NAMES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the current name of an attribute that this agent has dropped, or undefined for any other attribute. */
-export function presentName(agent: string, attribute: string): string | undefined {
+export function currentAttributeName(agent: string, attribute: string): string | undefined {
   return BY_AGENT[agent]?.[attribute];
 }
 
 /** Renames dropped attributes, unless they are also set under their current names. */
-export function withPresentNames(
+export function withCurrentNames(
   agent: string,
   attributes: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
   const renamed = Object.entries(attributes).map(([name, value]): readonly [string, string] => {
-    const present = presentName(agent, name);
+    const present = currentAttributeName(agent, name);
     const given = NAMES[present ?? '']?.some((other) => attributes[other] !== undefined) === true;
     return [present === undefined || given ? name : present, value];
   });

@@ -3,9 +3,9 @@
  * number of programs run does not depend on the number of resources.
  */
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
-import { type AskPorts, ask, askAsRoot, tellAsRoot } from '#src/preflight/ask-host.ts';
+import { type AskPorts, ask, askAsRoot, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
-import { lookAtPaths } from '#src/preflight/paths-here.ts';
+import { inspectPaths } from '#src/preflight/paths-here.ts';
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
 import { type Complaint, error, type Finding, type Wanted, warning } from '#src/preflight/wanted.ts';
 import { dataComplaints } from './data-check.ts';
@@ -14,7 +14,7 @@ import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints, nodesMeant } from './hosts-check.ts';
 import { lvmComplaints } from './lvm-check.ts';
 import { isFound, LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
-import { MULTIPATH, unitComplaints, unitsBeside } from './units-check.ts';
+import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
 type DrbdWanted = Extract<Wanted, { kind: 'drbd' }>;
@@ -110,7 +110,7 @@ async function interferenceComplaints(
   resources: readonly string[],
   isAlone: boolean,
 ): Promise<readonly Complaint[]> {
-  const states = await unitStates(ports, unitsBeside(resources));
+  const states = await unitStates(ports, conflictingUnits(resources));
   if (states === undefined) return [];
   const settings = isActive(states.get(MULTIPATH)) ? await ask(ports, 'multipath', ['-t']) : undefined;
   return [...unitComplaints(resources, states, isAlone), ...multipathComplaints(settings ?? '')];
@@ -155,7 +155,7 @@ async function handlerComplaints(
     .flatMap(({ definition }) => HANDLERS.flatMap((handler) => valuesOf(definition, handler, '')))
     .flatMap((command) => firstProgram(command) ?? [])
     .filter((program) => program.includes('picket-drbd-'));
-  const seen = await lookAtPaths(ports, programs);
+  const seen = await inspectPaths(ports, programs);
   return [...seen].flatMap(([program, { is, elsewhere }]) => {
     const name = program.slice(program.lastIndexOf('/') + 1);
     const link = `ln -s /usr/lib/picket/bin/${name} ${program}`;
@@ -225,7 +225,7 @@ export interface ReadDefinitions {
 }
 
 async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
-  const output = await tellAsRoot(ports, 'drbdadm', ['dump-xml']);
+  const output = await runAsRoot(ports, 'drbdadm', ['dump-xml']);
   if (output === undefined) return { definitions: undefined, complaints: [] };
   const { code, stdout, stderr } = output;
   const definitions = code === 0 ? parseDefinitions(stdout) : undefined;

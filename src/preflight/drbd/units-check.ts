@@ -17,7 +17,7 @@ const GUESTS = 'libvirt-guests.service';
 export const MULTIPATH = 'multipathd.service';
 
 /** Returns the names of all units that can interfere with these DRBD resources. */
-export function unitsBeside(resources: readonly string[]): readonly string[] {
+export function conflictingUnits(resources: readonly string[]): readonly string[] {
   return [...Object.keys(OTHERS), DRBD, GUESTS, MULTIPATH, ...resources.flatMap(unitsOf)];
 }
 

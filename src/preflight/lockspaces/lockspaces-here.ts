@@ -4,8 +4,8 @@
  */
 
 import { countJournals, readSuperblock, whyNotOurs } from '#src/agents/mapped/gfs2.ts';
-import { type AskPorts, askAsRoot, tellAsRoot } from '#src/preflight/ask-host.ts';
-import { lookAtPaths } from '#src/preflight/paths-here.ts';
+import { type AskPorts, askAsRoot, runAsRoot } from '#src/preflight/ask-host.ts';
+import { inspectPaths } from '#src/preflight/paths-here.ts';
 import {
   isActive,
   isEnabled,
@@ -65,7 +65,7 @@ export async function lockspaceFindings(
 
 async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Promise<readonly Finding[]> {
   if (first === undefined) return [];
-  const seen = await lookAtPaths(ports, ['tunegfs2']);
+  const seen = await inspectPaths(ports, ['tunegfs2']);
   if (seen.get('tunegfs2')?.is !== 'missing') return [];
   return [
     {
@@ -78,7 +78,7 @@ async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Prom
 
 async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Finding[]> {
   const { device } = used.use;
-  const output = await tellAsRoot(ports, 'tunegfs2', ['-l', device]);
+  const output = await runAsRoot(ports, 'tunegfs2', ['-l', device]);
   if (output === undefined) return [];
   if (output.code !== 0) return emptyFindings(used, output.stderr);
   // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. tunegfs2 would have failed on

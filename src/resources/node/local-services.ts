@@ -6,32 +6,32 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import { isTouched } from './config-change.ts';
-import { createGroundwork } from './groundwork.ts';
 import { type HostObjection, hostObjections, stillApplies } from './host-objections.ts';
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
-import { controlGuests, lendBeneath } from './migration.ts';
+import { controlGuests, lendStorage } from './migration.ts';
 import { createMonitoring } from './monitoring.ts';
 import { createJournal } from './operation-journal.ts';
 import { createPerformer, type Local, step } from './order-performer.ts';
 import {
   createOrderQueue,
-  isLook,
+  isProbeCommand,
   type Order,
   type OrderKind,
   type OrderResult,
   type Progress,
 } from './order-queue.ts';
+import { createPrerequisiteKeeper } from './prerequisites.ts';
 import { createResourceRunner } from './resource-runner.ts';
 import { createSlots } from './slots.ts';
 import { createStrayFinder } from './stray-finder.ts';
-import { createSubtreeState, endTries, resetSubtrees } from './subtree-state.ts';
+import { cancelRetries, createSubtreeState, resetSubtrees } from './subtree-state.ts';
 
 export function createLocalServices(deps: LocalDeps): LocalServices {
   const { clock, files } = deps.ports;
   const { maxParallel = () => 8 } = deps;
   const slots = createSlots(maxParallel);
-  const path = `${deps.journalFolder}/operations.json`;
+  const path = `${deps.journalDirectory}/operations.json`;
   const journal = createJournal({ clock, files, log: deps.log, path, bootId: deps.bootId });
   const runner = createResourceRunner({ ...deps, unnoted: journal.unnoted });
   const monitoring = createMonitoring({
@@ -41,14 +41,14 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     reported: deps.reported,
     failed: (service, resource, reason) => performer.recovery.failed(local(service), resource, reason),
   });
-  const groundwork = createGroundwork({
+  const groundwork = createPrerequisiteKeeper({
     registry: deps.registry,
     runner,
     clock,
     migrates: (service) => deps.migrates?.(service) ?? false,
     isUnmanaged: (service) => deps.isUnmanaged?.(service) ?? false,
-    forbids: () => deps.forbidsGroundwork?.(),
-    changed: () => deps.groundworkChanged?.(),
+    forbids: () => deps.forbidsPrerequisites?.(),
+    changed: () => deps.prerequisitesChanged?.(),
   });
   const locals = new Map<string, Local>();
   let configured = byId(deps.services);
@@ -62,7 +62,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     monitoring,
     configured: (id) => configured.get(id),
     configId: () => configId,
-    mendSoon: ({ id }) => void order(id, 'mend'),
+    scheduleRecovery: ({ id }) => void order(id, 'mend'),
   });
   /** By service. A configuration check misses this host if it is offline, or if all nodes start with the same file. */
   const objections = new Map<string, readonly HostObjection[]>();
@@ -105,7 +105,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       resolve,
       state: 'queued',
     } as const;
-    const noted = isLook(kind) ? nothing : note(mark, id, kind);
+    const noted = isProbeCommand(kind) ? nothing : note(mark, id, kind);
     return { ...order, config: configId, service: configured.get(id), progressed, noted };
   }
 
@@ -149,7 +149,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   async function order(id: string, kind: OrderKind, progressed?: Progress): Promise<OrderResult> {
     if (!closed) return local(id).orders.add(kind, () => makeOrder(id, kind, progressed));
     const reason = 'the daemon is shutting down';
-    return isLook(kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: true };
+    return isProbeCommand(kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: true };
   }
 
   return {
@@ -166,7 +166,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     },
     change: async (id, step) => (await order(id, step)) as TreeResult,
     prepare: async (id) => (await order(id, 'prepare')) as TreeResult,
-    lend: (id) => lendBeneath(runner, (config) => migrantOf(config, deps.registry), local(id)),
+    lend: (id) => lendStorage(runner, (config) => migrantOf(config, deps.registry), local(id)),
     migrate: async (id, target) => {
       const progress: Progress['progress'] = ({ percent, words }) =>
         deps.reported({ type: 'migrating', service: id, target: target.nodeName, percent, words });
@@ -259,7 +259,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
         // An operation in progress runs to completion, but the service is not monitored afterwards.
         service.frozen = true;
         service.orders.drop();
-        endTries(service.subtrees);
+        cancelRetries(service.subtrees);
       }
       await monitoring.endAll();
       await journal.close();

@@ -48,7 +48,7 @@ export interface LocalServices {
    * nodes. On the source, `target` is the destination of the migration.
    */
   locate(serviceId: string, target?: MigrationTarget): Promise<ProbeResult>;
-  readonly groundwork: Groundworks;
+  readonly groundwork: ServicePrerequisites;
   /**
    * Monitors a service without starting it, when the ledger shows it running here after a daemon restart. `partial`
    * lists the resources that the ledger records as down. Any other resource that was found down is recovered.
@@ -103,19 +103,19 @@ export interface LocalServices {
 }
 
 /** The start prerequisites of all services on this node, whether or not they run here. See Agent.groundwork. */
-export interface Groundworks {
+export interface ServicePrerequisites {
   /** Returns the obstacles for each service that has prerequisites. The map is empty until all have been checked. */
   unready(): ReadonlyMap<string, Unready>;
   /** Returns the resources of a type and whether each is fully ready. */
-  known(type: string): readonly KnownGround[];
+  known(type: string): readonly KnownPrerequisite[];
   /** Call this when a migration may have begun or ended, so that shared resources are restored immediately. */
   check(): void;
   mayBeUp(): boolean;
-  /** Takes down all idle prerequisites while `forbidsGroundwork` applies. Those that fail stay up. Never rejects. */
+  /** Takes down all idle prerequisites while `forbidsPrerequisites` applies. Those that fail stay up. Never rejects. */
   takeDown(): Promise<void>;
 }
 
-export interface KnownGround {
+export interface KnownPrerequisite {
   readonly service: string;
   readonly replica: Unready['replica'];
   readonly resource: ResourceConfig;
@@ -201,22 +201,22 @@ export interface LocalDeps {
   readonly nodeName: string;
   readonly clusterName: string;
   /** A directory that does not survive a reboot, such as /run/picket. */
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** The directory of the operation journal. It must outlive the daemon but not a reboot, like /run/picket. */
-  readonly journalFolder: string;
+  readonly journalDirectory: string;
   /** The kernel's boot ID. An operation from an earlier boot has certainly ended. */
   readonly bootId: string;
   /** Whether this node certainly still owns the service and may restart its resources (S3). Defaults to true. */
-  readonly mayMend?: (service: string) => boolean;
+  readonly mayRestartResources?: (service: string) => boolean;
   /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
   /** Where the service runs according to the ledger: on this node in this boot, on another node, or nowhere. */
   readonly runsOn?: (service: string) => 'this-node' | 'another-node' | undefined;
   /** Returns the reason why no prerequisite may be brought up now. By default there is none. */
-  readonly forbidsGroundwork?: () => string | undefined;
+  readonly forbidsPrerequisites?: () => string | undefined;
   /** Called when the obstacles to running a service on this node change. See LocalServices.groundwork. */
-  readonly groundworkChanged?: () => void;
+  readonly prerequisitesChanged?: () => void;
   /** See Operation.coordinatorResumes. Defaults to true. */
   readonly coordinatorResumes?: () => boolean;
   /** The maximum number of services with an operation in progress. Defaults to 8. */

@@ -116,7 +116,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
 }
 
 /** Grants the migration target access to the guest's storage. This stops nothing, so it bypasses the queue. */
-export async function lendBeneath(
+export async function lendStorage(
   runner: Pick<ResourceRunner, 'lend'>,
   migrant: (service: ServiceConfig) => Migrant | undefined,
   { id, active }: Pick<Migrating, 'id' | 'active'>,

@@ -10,11 +10,11 @@ import { type LocalDeps, type ProbeResult, type TreeResult, treeFailure } from '
 import { createLocalMigration } from './migration.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
-import { isLook, type Order, type OrderQueue, type OrderResult } from './order-queue.ts';
-import { endOrphans } from './orphans.ts';
+import { isProbeCommand, type Order, type OrderQueue, type OrderResult } from './order-queue.ts';
+import { terminateOrphans } from './orphans.ts';
 import type { Work } from './resource-runner.ts';
 import { createSubtreeRecovery, type SubtreeRecovery } from './subtree-recovery.ts';
-import { endTries, forgetParts, isDown, resetSubtrees, type SubtreeState } from './subtree-state.ts';
+import { cancelRetries, forgetParts, isDown, resetSubtrees, type SubtreeState } from './subtree-state.ts';
 import { probeTree } from './tree-probe.ts';
 import { startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
 
@@ -36,7 +36,7 @@ export interface PerformerDeps {
   readonly monitoring: Monitoring;
   readonly configured: (id: string) => ServiceConfig | undefined;
   readonly configId: () => string | undefined;
-  readonly mendSoon: (service: Local) => void;
+  readonly scheduleRecovery: (service: Local) => void;
 }
 
 export interface Performer {
@@ -74,9 +74,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
     monitoring,
     work,
     noteHanging,
-    whatIsLeft,
-    mayMend: ({ id }) => deps.local.mayMend?.(id) ?? true,
-    mendSoon: deps.mendSoon,
+    leftoverOperations,
+    mayRestartResources: ({ id }) => deps.local.mayRestartResources?.(id) ?? true,
+    scheduleRecovery: deps.scheduleRecovery,
     serviceFailed,
     reported,
   });
@@ -134,7 +134,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
       if (order.kind === 'mend' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);
       service.phase = 'broken';
       journal.done(order.id, true);
-      return isLook(order.kind) ? { state: 'may-run', reason } : { ok: false, reason, dropped: false };
+      return isProbeCommand(order.kind)
+        ? { state: 'may-run', reason }
+        : { ok: false, reason, dropped: false };
     }
   }
 
@@ -218,7 +220,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   async function change(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
-    const left = await whatIsLeft(service.id);
+    const left = await leftoverOperations(service.id);
     const unfit =
       left ?? (problem === undefined ? undefined : `cannot write the operation journal: ${problem}`);
     const groups: ProcessId[] = [];
@@ -255,9 +257,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const begun = journal.begun(service.id);
     const config = service.active ?? configured(service.id);
     step(service, 'stop');
-    endTries(service.subtrees);
+    cancelRetries(service.subtrees);
     await monitoring.end(service.id);
-    const left = await whatIsLeft(service.id);
+    const left = await leftoverOperations(service.id);
     const result = left === undefined ? await stopKnown(service, order, config, begun) : treeFailure(left);
     step(service, result.ok ? 'stopped' : 'stop-failed');
     if (result.ok) service.active = undefined;
@@ -282,7 +284,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   async function look(service: Local, order: Order): Promise<ProbeResult> {
-    const left = await whatIsLeft(service.id);
+    const left = await leftoverOperations(service.id);
     const result =
       left === undefined ? await probeResources(service, order) : { state: 'may-run' as const, reason: left };
     if (result.state !== 'running') await monitoring.end(service.id);
@@ -302,7 +304,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const config = service.active ?? configured(service.id);
     const migrant = config && migrantOf(config, registry);
     if (migrant === undefined || migrant.beneath.length === 0) return look(service, order);
-    const left = await whatIsLeft(service.id);
+    const left = await leftoverOperations(service.id);
     if (left !== undefined) return { state: 'may-run', reason: left };
     const begun = journal.begun(service.id);
     const guest = { ...config, resources: [migrant.guest] } as ServiceConfig;
@@ -351,11 +353,11 @@ export function createPerformer(deps: PerformerDeps): Performer {
   }
 
   /** Tries again to terminate abandoned operations, and describes any that remain. */
-  async function whatIsLeft(id: string): Promise<string | undefined> {
+  async function leftoverOperations(id: string): Promise<string | undefined> {
     if (!(await runner.ended(id))) return 'an operation that timed out is still running';
     const mine = orphaned.filter(({ service }) => service === id);
     if (mine.length === 0) return undefined;
-    const left = await endOrphans({ ...ports, log }, mine);
+    const left = await terminateOrphans({ ...ports, log }, mine);
     for (const operation of mine.filter((each) => !left.has(each.id))) ended(operation);
     orphaned = orphaned.filter((each) => each.service !== id || left.has(each.id));
     return left.size === 0 ? undefined : 'cannot kill the processes of an interrupted operation';
@@ -384,7 +386,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
 
   async function recover(): Promise<void> {
     const operations = await journal.load();
-    const left = await endOrphans({ ...ports, log }, operations);
+    const left = await terminateOrphans({ ...ports, log }, operations);
     orphaned = operations.filter(({ id }) => left.has(id));
     for (const operation of operations.filter(({ id }) => !left.has(id))) ended(operation);
   }

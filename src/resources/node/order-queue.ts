@@ -55,7 +55,7 @@ export interface Order {
 const WHILE_IT_RUNS: ReadonlySet<OrderKind> = new Set(['probe', 'locate', 'mend', 'convalesce']);
 
 /** Probes change nothing, so they are never dropped. */
-export function isLook(kind: OrderKind): kind is 'probe' | 'locate' {
+export function isProbeCommand(kind: OrderKind): kind is 'probe' | 'locate' {
   return kind === 'probe' || kind === 'locate';
 }
 
@@ -116,7 +116,7 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
   return {
     add: (kind, make) => {
       if (kind === 'stop') {
-        dropIf(({ kind: queued }) => queued !== 'stop' && !isLook(queued), 'canceled by a stop');
+        dropIf(({ kind: queued }) => queued !== 'stop' && !isProbeCommand(queued), 'canceled by a stop');
         if (current !== undefined && STARTS.has(current.kind)) current.cancel.abort('canceled by a stop');
       }
       const last = outstanding();
@@ -136,7 +136,7 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
     // `mend` is kept because this node recovers its resources regardless of the coordinator.
     drop: () => {
       if (current?.state === 'begun') current.outlivedView = true;
-      dropIf(({ kind }) => !isLook(kind) && kind !== 'mend', 'canceled before it began');
+      dropIf(({ kind }) => !isProbeCommand(kind) && kind !== 'mend', 'canceled before it began');
     },
     busy: () => [current, ...queue].some((order) => order !== undefined && !WHILE_IT_RUNS.has(order.kind)),
     idle: () => current === undefined && queue.length === 0,

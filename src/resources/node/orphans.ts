@@ -13,7 +13,7 @@ export type OrphanDeps = Pick<Host, 'clock' | 'commands' | 'files' | 'log'>;
  * Sends SIGTERM, then SIGKILL, to every process group that is recorded for an operation or has its mark. Resolves
  * within about 8 s with the ids of the operations that still have processes. Never rejects.
  */
-export async function endOrphans(
+export async function terminateOrphans(
   deps: OrphanDeps,
   operations: readonly NotedOperation[],
 ): Promise<ReadonlySet<string>> {

@@ -34,7 +34,7 @@ export interface Work {
 }
 
 /** The purpose of a check. See Operation. */
-export interface LookKind {
+export interface ProbeKind {
   readonly probe: boolean;
   readonly unseen?: boolean;
   readonly passive?: boolean;
@@ -57,7 +57,7 @@ export interface ResourceRunner {
   lend(service: string, resource: ResourceConfig): Promise<OperationResult>;
   restore(service: string, resource: ResourceConfig): Promise<OperationResult>;
   takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
-  lookAtGroundwork(service: string, resource: ResourceConfig): Promise<Unready>;
+  checkPrerequisites(service: string, resource: ResourceConfig): Promise<Unready>;
   /** Prepares this node as the target of a migration. Fails for a type that cannot migrate. */
   prepare(resource: ResourceConfig, work: Work): Promise<OperationResult>;
   /** Migrates the resource away from this node. Fails for a type that cannot migrate. */
@@ -66,7 +66,7 @@ export interface ResourceRunner {
   control(service: string, resource: ResourceConfig, action: GuestAction): Promise<OperationResult>;
   monitor(
     resource: ResourceConfig,
-    check: LookKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
+    check: ProbeKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
     cancel: AbortSignal,
   ): Promise<MonitorResult>;
   watch(service: string, resource: ResourceConfig, changed: () => void): () => void;
@@ -86,7 +86,7 @@ export interface RunnerDeps
     | 'log'
     | 'nodeName'
     | 'clusterName'
-    | 'runFolder'
+    | 'runDirectory'
     | 'needsReset'
     | 'coordinatorResumes'
   > {
@@ -126,7 +126,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       service,
       nodeName: deps.nodeName,
       clusterName: deps.clusterName,
-      runFolder: deps.runFolder,
+      runDirectory: deps.runDirectory,
       ports: deps.ports,
       log: deps.log.child({ service, resource: resource.id }),
       timeout,
@@ -241,7 +241,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const groundwork = deps.registry.find(resource.type)?.groundwork;
       return unmarked(service, resource, RESTORE_MS, (request) => groundwork?.takeDown(request));
     },
-    lookAtGroundwork: async (service, resource) => {
+    checkPrerequisites: async (service, resource) => {
       const request = operation(service, resource, CHECK_MS, never);
       const job = deps.registry.find(resource.type)?.groundwork?.look(request) ?? Promise.resolve({});
       const unclear = (why: string): Unready => ({ start: why, move: why });

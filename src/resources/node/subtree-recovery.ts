@@ -35,10 +35,10 @@ export interface RecoveryDeps<S extends Recoverable> {
   /** Records a process of a failed start that survived SIGKILL. */
   readonly noteHanging: (service: S, order: Order, groups: readonly ProcessId[]) => void;
   /** Describes any leftover operations of the service. While one exists, a successful stop proves nothing. */
-  readonly whatIsLeft: (id: string) => Promise<string | undefined>;
+  readonly leftoverOperations: (id: string) => Promise<string | undefined>;
   /** Whether this node is certain that it still owns the service. */
-  readonly mayMend: (service: S) => boolean;
-  readonly mendSoon: (service: S) => void;
+  readonly mayRestartResources: (service: S) => boolean;
+  readonly scheduleRecovery: (service: S) => void;
   readonly serviceFailed: (service: S, resource: string, reason: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }
@@ -97,7 +97,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
   }
 
   async function stop(service: S, root: Place, work: Work): Promise<string | undefined> {
-    const left = await deps.whatIsLeft(service.id);
+    const left = await deps.leftoverOperations(service.id);
     if (left !== undefined) return left;
     const result = await stopAll(trees, stopOrderOf(root.resource), {
       ...work,
@@ -165,7 +165,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       const part = subtrees.parts.get(root.name);
       if (part?.state !== 'retried' || !isManaged(service)) return;
       subtrees.failing.set(root.name, part.why);
-      deps.mendSoon(service);
+      deps.scheduleRecovery(service);
     });
     subtrees.tries.set(root.name, cancel);
   }
@@ -175,7 +175,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     tries.get(PERMISSION)?.();
     const cancel = clock.after(ASK_AGAIN_MS, () => {
       tries.delete(PERMISSION);
-      if (failing.size > 0 && isManaged(service)) deps.mendSoon(service);
+      if (failing.size > 0 && isManaged(service)) deps.scheduleRecovery(service);
     });
     tries.set(PERMISSION, cancel);
   }
@@ -251,14 +251,14 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       if (nearest === undefined) return deps.serviceFailed(service, name, reason);
       const message = nearest.name === name ? reason : `${name} ${reason}`;
       if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, message);
-      deps.mendSoon(service);
+      deps.scheduleRecovery(service);
     },
     async mend(service, order, problem) {
       const { failing } = service.subtrees;
       for (;;) {
         const [next] = failing;
         if (next === undefined || order.cancel.signal.aborted || !isManaged(service)) return;
-        if (!deps.mayMend(service)) {
+        if (!deps.mayRestartResources(service)) {
           askAgain(service);
           return;
         }

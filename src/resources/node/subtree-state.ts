@@ -34,7 +34,7 @@ export function createSubtreeState(): SubtreeState {
 
 /** Clears the state when the whole service is stopped or started. */
 export function resetSubtrees(state: SubtreeState): void {
-  endTries(state);
+  cancelRetries(state);
   state.parts.clear();
   state.failing.clear();
   state.restarts.clear();
@@ -51,7 +51,7 @@ export function forgetParts(state: SubtreeState, names: Iterable<string>): void 
   }
 }
 
-export function endTries({ tries }: SubtreeState): void {
+export function cancelRetries({ tries }: SubtreeState): void {
   for (const cancel of tries.values()) cancel();
   tries.clear();
 }

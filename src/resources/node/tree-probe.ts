@@ -3,10 +3,10 @@ import type { MonitorResult } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { ProbeResult } from './local-types.ts';
-import type { LookKind } from './resource-runner.ts';
+import type { ProbeKind } from './resource-runner.ts';
 import { lookAt, type TreeDeps } from './tree-runner.ts';
 
-export interface ProbeOptions extends LookKind {
+export interface ProbeOptions extends ProbeKind {
   /** If false, the service was never started in this boot, so a resource that is not installed cannot be running. */
   readonly begun: boolean;
   readonly cancel: AbortSignal;

@@ -5,7 +5,7 @@ import { startOrder, stopOrder } from '#src/config/order.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { LocalEvent, TreeResult } from './local-types.ts';
-import type { LookKind, ResourceRunner, Work } from './resource-runner.ts';
+import type { ProbeKind, ResourceRunner, Work } from './resource-runner.ts';
 
 export interface TreeDeps {
   readonly clock: Clock;
@@ -153,7 +153,7 @@ export async function lookAt(
   service: string,
   resource: ResourceConfig,
   cancel: AbortSignal,
-  { probe, unseen = false, passive = false, leftFor }: LookKind,
+  { probe, unseen = false, passive = false, leftFor }: ProbeKind,
 ): Promise<MonitorResult> {
   const { monitors } = await deps.runner.timing(service, resource);
   const timeout = monitors.find(({ depth }) => depth === 0)?.timeout ?? 20_000;

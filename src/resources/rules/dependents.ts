@@ -11,7 +11,7 @@ import { mayRunOn } from './service-record.ts';
  * Returns the reason why a dependency forces a running or restarting service to stop, if it does. Frozen services never
  * stop, and neither do the dependents of a service that is only being probed.
  */
-export function mustMakeWay(index: ServiceIndex, service: ServiceConfig): string | undefined {
+export function dependencyStopReason(index: ServiceIndex, service: ServiceConfig): string | undefined {
   const entry = index.entry(service.id);
   if (service.dependMode !== 'hard' || service.depend.length === 0) return undefined;
   if (entry === undefined || entry.owner === 0 || entry.frozen || !staysOrReturns(entry)) return undefined;

@@ -1,7 +1,7 @@
 /** Guards and named actions of the state machine in service-machine.ts. */
 import { assign, setup } from 'xstate';
+import { pausedUntil } from '#src/resources/flapping.ts';
 import { fallsBack } from '#src/resources/migratable.ts';
-import { pausedUntil } from '#src/resources/unsteady.ts';
 import type { MigrationOutcome, Order } from './service-events.ts';
 import type { Context, MachineEvent, Patch } from './service-updates.ts';
 

@@ -14,7 +14,7 @@ import type { Order, ServiceEvent, StepContext, StepResult } from './service-eve
 import { order, orderThere, serviceSetup, set } from './service-guards.ts';
 import { contradiction, UNTOUCHED } from './service-record.ts';
 import * as update from './service-updates.ts';
-import { type Context, withCause, withWord } from './service-updates.ts';
+import { type Context, withCause, withOperator } from './service-updates.ts';
 
 /** The service is proven stopped on its owner. `after` determines the next state. */
 const released = [
@@ -199,9 +199,9 @@ export const serviceMachine = serviceSetup.createMachine({
           },
           { guard: 'stayed', target: 'started', actions: [set(update.stayed)] },
           { guard: 'goneFrozen', target: 'stopped', actions: [set(update.released)] },
-          { guard: 'gone', target: 'recovering', actions: [set(update.diedOnTheWay), order('stop')] },
-          { guard: 'unclearFrozen', actions: [set(update.lostSightOf), order('judge')] },
-          { guard: 'unclear', target: 'stopping', actions: [set(update.lostSightOf), order('stop')] },
+          { guard: 'gone', target: 'recovering', actions: [set(update.diedInMigration), order('stop')] },
+          { guard: 'unclearFrozen', actions: [set(update.locationUnknown), order('judge')] },
+          { guard: 'unclear', target: 'stopping', actions: [set(update.locationUnknown), order('stop')] },
           { guard: 'twice', target: 'error', actions: [set(update.foundTwice)] },
         ],
         'owner-fenced': {
@@ -326,7 +326,7 @@ export function step(entry: ServiceEntry, event: ServiceEvent, by: StepContext):
   return {
     entry: asEntry(
       next,
-      withWord(withCause(context, after.context), event, by.now),
+      withOperator(withCause(context, after.context), event, by.now),
       next === state ? sound.since : by.now,
     ),
     orders: actions.filter((action) => action.type === 'order').map((action) => action.params as Order),

@@ -4,9 +4,9 @@
  */
 
 import type { Millis } from '#src/host/ports.ts';
+import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
-import { anotherFailure } from '#src/resources/unsteady.ts';
 import { failureReason } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
 import { byOperator, causeOf, pausedOn } from './service-record.ts';
@@ -22,7 +22,7 @@ export type EventOf<T extends ServiceEvent['type']> = Extract<MachineEvent, { re
 const FAILURES_KEPT = 5;
 
 /** Records which operator gave a command, and when. */
-export function withWord(entry: Context, event: ServiceEvent, now: Millis): Context {
+export function withOperator(entry: Context, event: ServiceEvent, now: Millis): Context {
   if (!('who' in event) || event.who === undefined) return entry;
   const request = { who: event.who, at: now };
   if (event.type === 'freeze') return { ...entry, frozenBy: entry.frozenBy ?? request };
@@ -156,7 +156,7 @@ export function fallenBack(entry: Context, event: EventOf<'migrated'>): Patch {
  * owner was the only node to run it (S3), and it may have run on the target. It is therefore placed normally, and may
  * return to the old node.
  */
-export function diedOnTheWay(entry: Context, event: EventOf<'migrated'>): Patch {
+export function diedInMigration(entry: Context, event: EventOf<'migrated'>): Patch {
   const choice = chooseRecovery(event.by.service, entry.restarts, event.by.now);
   const isPlaced = choice.after === 'restart';
   return {
@@ -168,7 +168,7 @@ export function diedOnTheWay(entry: Context, event: EventOf<'migrated'>): Patch 
   };
 }
 
-export function lostSightOf(entry: Context, event: EventOf<'migrated'>): Patch {
+export function locationUnknown(entry: Context, event: EventOf<'migrated'>): Patch {
   const text = `may be running on ${name(event, event.node)} or ${name(event, event.to)}`;
   const why = `${text} after the migration (${event.reason})`;
   if (entry.frozen) return { why: `${why}; frozen: probed repeatedly, but unmanaged until thawed` };

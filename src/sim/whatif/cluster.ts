@@ -12,7 +12,7 @@ import type { Program, Run } from '#src/sim/processes.ts';
 import { SERVICE_PROGRAM } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { createPower, fenceAgents, type Power, playedMethods } from './power.ts';
+import { createPower, fenceAgents, type Power, simulatedMethods } from './power.ts';
 import { createStandIns, type StandIns } from './stand-ins.ts';
 import { createSurroundings, type Surroundings } from './surroundings.ts';
 import { createUptime, type Uptime } from './uptime.ts';
@@ -25,7 +25,7 @@ export interface Heard {
   readonly event: ClusterEvent;
 }
 
-export interface PlayedCluster {
+export interface SimulatedCluster {
   readonly config: ClusterConfig;
   readonly world: World;
   readonly power: Power;
@@ -46,7 +46,7 @@ export interface PlayedCluster {
   place(service: string, node: number): void;
 }
 
-export interface PlayedTimes extends UsualTimes {
+export interface SimulatedTimes extends UsualTimes {
   readonly boot?: Millis | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface PlayedTimes extends UsualTimes {
 const SEED = 1;
 const QUICK_BOOT: Millis = 1_000;
 
-export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): PlayedCluster {
+export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTimes): SimulatedCluster {
   const config = sanitize(given);
   const heard: Heard[] = [];
   const failing = new Set<string>();
@@ -148,11 +148,12 @@ export function createPlayedCluster(given: ClusterConfig, times: PlayedTimes): P
 }
 
 /** The duration of each operation. Monitoring takes no time. */
-const DURATIONS: Readonly<Record<string, (times: PlayedTimes, service: string, type: string) => Millis>> = {
-  start: (times, service, type) => times.start(service, type),
-  stop: (times, _, type) => times.stop(type),
-  migrate: () => USUAL_MIGRATION,
-};
+const DURATIONS: Readonly<Record<string, (times: SimulatedTimes, service: string, type: string) => Millis>> =
+  {
+    start: (times, service, type) => times.start(service, type),
+    stop: (times, _, type) => times.stop(type),
+    migrate: () => USUAL_MIGRATION,
+  };
 
 /** Creates a program run that completes immediately. */
 function immediateRun(args: readonly string[]): Run {
@@ -166,6 +167,6 @@ function immediateRun(args: readonly string[]): Run {
 
 /** Removes settings that would reach outside the simulation or could contain a password. */
 function sanitize({ notify: _, ...config }: ClusterConfig): ClusterConfig {
-  const nodes = config.nodes.map(({ unfence: __, ...node }) => ({ ...node, fence: playedMethods(node) }));
+  const nodes = config.nodes.map(({ unfence: __, ...node }) => ({ ...node, fence: simulatedMethods(node) }));
   return { ...config, nodes };
 }

@@ -1,7 +1,7 @@
 /** Applies events to a simulated cluster. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { RESTART_MS, type SimHost } from '#src/sim/host.ts';
-import type { PlayedCluster } from './cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
 import type { Happening } from './event.ts';
 import { speaker } from './today.ts';
 
@@ -10,7 +10,7 @@ const FOREVER = 1e9;
 
 /** `answered` receives the result of an operator command. */
 export function happen(
-  cluster: PlayedCluster,
+  cluster: SimulatedCluster,
   what: Happening,
   answered: (result: CommandResult) => void,
 ): void {
@@ -29,11 +29,11 @@ export function happen(
       break;
     case 'hang':
       host().pause(FOREVER);
-      uptime.lookAtAll();
+      uptime.updateAll();
       break;
     case 'wake':
       host().wake();
-      uptime.lookAtAll();
+      uptime.updateAll();
       break;
     case 'daemon-dies':
       host().killDaemon(RESTART_MS);
@@ -45,7 +45,7 @@ export function happen(
       host().startDaemon();
       break;
     case 'leave':
-      void host().leaveAtLast();
+      void host().leaveWhenPossible();
       break;
     case 'cut':
     case 'mend':
@@ -85,7 +85,7 @@ export function happen(
 }
 
 /** Fails the running services whose addresses have become unreachable. */
-function failCutOff({ config, world, standIns, isCutOff }: PlayedCluster): void {
+function failCutOff({ config, world, standIns, isCutOff }: SimulatedCluster): void {
   for (const service of config.services) {
     for (const host of world.hosts) {
       if (!world.where(service.id).includes(host.id) || !isCutOff(service, host.id)) continue;
@@ -96,7 +96,7 @@ function failCutOff({ config, world, standIns, isCutOff }: PlayedCluster): void 
 }
 
 function applyServiceFault(
-  { config, world, standIns, failing }: PlayedCluster,
+  { config, world, standIns, failing }: SimulatedCluster,
   what: Extract<Happening, { readonly kind: 'service-fails' | 'no-start' | 'no-stop' | 'starts-again' }>,
 ): void {
   const node = 'node' in what ? what.node : undefined;
@@ -116,7 +116,7 @@ function applyServiceFault(
 }
 
 function runCommand(
-  cluster: PlayedCluster,
+  cluster: SimulatedCluster,
   what: Extract<Happening, { readonly kind: 'command' | 'standby' | 'online' | 'reboot' | 'fence' }>,
   answered: (result: CommandResult) => void,
 ): void {

@@ -62,7 +62,7 @@ export function fenceAgents({ nodes }: ClusterConfig): readonly string[] {
 }
 
 /** Returns the simulated versions of the node's fence methods. */
-export function playedMethods(node: NodeConfig): readonly FenceMethod[] {
+export function simulatedMethods(node: NodeConfig): readonly FenceMethod[] {
   return node.fence.map((method) => {
     const feeds = new Set(
       method.devices.map(({ name, attributes }) => `${name} ${attributes['port'] ?? ''}`),

@@ -48,7 +48,7 @@ export async function whatIfAnythingFails(question: Question): Promise<EveryFail
 }
 
 /** Loads the configuration for a simulation. Throws WrongQuestion. */
-export function readPlayable({ text, file }: Pick<Question, 'text' | 'file'>): ClusterConfig {
+export function loadSimulatedConfig({ text, file }: Pick<Question, 'text' | 'file'>): ClusterConfig {
   // Masked passwords are fine because the simulation never uses them.
   const { config, problems } = loadConfig(text, file, agents, false);
   if (config === undefined) {
@@ -63,7 +63,7 @@ export function readPlayable({ text, file }: Pick<Question, 'text' | 'file'>): C
 
 function prepare(question: Question): Omit<Play, 'events'> {
   const { today, startTimes = [], bootTime } = question;
-  const config = readPlayable(question);
+  const config = loadSimulatedConfig(question);
   return {
     config,
     today,

@@ -9,7 +9,7 @@ export interface Simulated {
   /** One line for each part of the current state that could not be reproduced. */
   readonly notes: readonly string[];
   readonly events: readonly { readonly at: Millis; readonly text: string }[];
-  readonly story: readonly StoryLine[];
+  readonly story: readonly TimelineEntry[];
   /** In configuration order. */
   readonly services: readonly ServiceOutcome[];
   readonly nodes: readonly NodeOutcome[];
@@ -17,7 +17,7 @@ export interface Simulated {
   readonly length: Millis;
 }
 
-export interface StoryLine {
+export interface TimelineEntry {
   readonly at: Millis;
   /** `event` for an input event, `answer` for a command's result, or a cluster event name such as `node.fenced`. */
   readonly name: string;

@@ -6,11 +6,11 @@ import type { Why } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { createPlayedCluster, type PlayedCluster } from './cluster.ts';
+import { createSimulatedCluster, type SimulatedCluster } from './cluster.ts';
 import type { PlannedEvent } from './event.ts';
 import { happen } from './happen.ts';
-import type { NodeOutcome, ServiceOutcome, Simulated, StoryLine } from './result.ts';
-import { isNews, storyOf } from './story.ts';
+import type { NodeOutcome, ServiceOutcome, Simulated, TimelineEntry } from './result.ts';
+import { isNews, storyOf } from './timeline.ts';
 import { awaited, bringUp, speaker, type Today } from './today.ts';
 import { type StartTimes, usualTimes } from './usual-times.ts';
 
@@ -35,7 +35,7 @@ const MAX_DURATION_MS: Millis = 900_000;
 
 export async function simulate({ config, today, events, startTimes, bootTime }: Play): Promise<Simulated> {
   const times = usualTimes(config.services, startTimes ?? new Map());
-  const cluster = createPlayedCluster(config, { ...times, boot: bootTime });
+  const cluster = createSimulatedCluster(config, { ...times, boot: bootTime });
   const { world, uptime } = cluster;
   try {
     const notes = await bringUp(cluster, today);
@@ -46,7 +46,7 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
       placed: new Map(config.services.map(({ id }) => [id, uptime.where(id)])),
       losses: new Map(world.hosts.map(({ id, losses }) => [id, losses])),
     };
-    const asked: StoryLine[] = [];
+    const asked: TimelineEntry[] = [];
     for (const { at, text, what } of events) {
       await world.run(Math.max(0, began + at - world.now));
       asked.push({ at, name: 'event', text });
@@ -76,7 +76,7 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
 
 /** Returns the state of the cluster after all nodes have started. */
 export async function startedCluster({ config, startTimes }: Omit<Play, 'events'>): Promise<Today> {
-  const cluster = createPlayedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
+  const cluster = createSimulatedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
   try {
     await bringUp(cluster, undefined);
     return speaker(cluster)?.status() ?? { nodes: [], services: [] };
@@ -85,7 +85,7 @@ export async function startedCluster({ config, startTimes }: Omit<Play, 'events'
   }
 }
 
-async function untilSettled(cluster: PlayedCluster, since: Millis): Promise<void> {
+async function untilSettled(cluster: SimulatedCluster, since: Millis): Promise<void> {
   const { world, heard, config } = cluster;
   const { heartbeat, quorum, services } = config;
   const waits = [heartbeat.deadtime, heartbeat.restartHold, quorum.noQuorumGrace];
@@ -114,7 +114,7 @@ interface Beginning {
 }
 
 async function outcome(
-  cluster: PlayedCluster,
+  cluster: SimulatedCluster,
   { at: began, placed, losses }: Beginning,
 ): Promise<Pick<Simulated, 'services' | 'nodes' | 'todo'>> {
   const { world, uptime, config } = cluster;
@@ -158,7 +158,7 @@ async function outcome(
   return { services, nodes, todo: [...todo.values()] };
 }
 
-async function whyOf(cluster: PlayedCluster, name: string): Promise<Why | undefined> {
+async function whyOf(cluster: SimulatedCluster, name: string): Promise<Why | undefined> {
   const daemon = speaker(cluster);
   if (daemon === undefined) return undefined;
   const result = await awaited(cluster, daemon.why(name));

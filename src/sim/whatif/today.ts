@@ -3,7 +3,7 @@ import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/co
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { PlayedCluster } from './cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
 
 /** The relevant parts of a status document. */
 export type Today = Pick<StatusDocument, 'nodes' | 'services' | 'locked' | 'maintenance'>;
@@ -22,7 +22,10 @@ const AT_REST: ReadonlySet<string> = new Set(['started', 'disabled', 'stopped', 
 const RUNS: ReadonlySet<string> = new Set(['started', 'migrating', 'starting', 'recovering', 'stopping']);
 
 /** Boots all nodes and lets the cluster settle. Resolves with one line for each difference from the real status. */
-export async function bringUp(cluster: PlayedCluster, today: Today | undefined): Promise<readonly string[]> {
+export async function bringUp(
+  cluster: SimulatedCluster,
+  today: Today | undefined,
+): Promise<readonly string[]> {
   const { world, config, place } = cluster;
   world.powerOnAll();
   const idOf = (name: string | null): number | undefined =>
@@ -48,7 +51,7 @@ export async function bringUp(cluster: PlayedCluster, today: Today | undefined):
 }
 
 /** Returns a running daemon, preferring the coordinator and then any member of a view. */
-export function speaker({ world }: PlayedCluster): Daemon | undefined {
+export function speaker({ world }: SimulatedCluster): Daemon | undefined {
   const able = world.hosts.filter(({ still, daemon }) => !still && daemon !== undefined);
   const inView = able.filter(({ daemon }) => daemon?.activeView !== undefined);
   const first = inView.find(({ id, daemon }) => daemon?.activeView?.epoch.proposer === id);
@@ -56,7 +59,7 @@ export function speaker({ world }: PlayedCluster): Daemon | undefined {
 }
 
 /** Advances time until a daemon's promise resolves or COMMAND_MS has elapsed. */
-export async function awaited<T>({ world }: PlayedCluster, promise: Promise<T>): Promise<T | undefined> {
+export async function awaited<T>({ world }: SimulatedCluster, promise: Promise<T>): Promise<T | undefined> {
   const answers: T[] = [];
   promise.then(
     (answer) => void answers.push(answer),
@@ -67,14 +70,14 @@ export async function awaited<T>({ world }: PlayedCluster, promise: Promise<T>):
   return answers[0];
 }
 
-async function settle(cluster: PlayedCluster): Promise<void> {
+async function settle(cluster: SimulatedCluster): Promise<void> {
   const { world, heard } = cluster;
   const end = world.now + SETTLE_TIMEOUT_MS;
   do await world.run(POLL_MS);
   while (world.now < end && !(world.now - (heard.at(-1)?.at ?? 0) >= SETTLE_MS && isAtRest(cluster)));
 }
 
-function isAtRest(cluster: PlayedCluster): boolean {
+function isAtRest(cluster: SimulatedCluster): boolean {
   const present = cluster.world.hosts.filter(({ daemon }) => daemon !== undefined);
   const status = speaker(cluster)?.status();
   if (status?.view?.members.length !== present.length) return false;
@@ -82,13 +85,13 @@ function isAtRest(cluster: PlayedCluster): boolean {
 }
 
 /** Stops or powers off the nodes that are not members of the real cluster. */
-async function takeNodesOffline(cluster: PlayedCluster, { nodes }: Today): Promise<void> {
+async function takeNodesOffline(cluster: SimulatedCluster, { nodes }: Today): Promise<void> {
   const { world, power } = cluster;
   let changed = false;
   for (const { name, standing } of nodes) {
     const host = world.hosts.find((one) => one.name === name);
     if (host === undefined || standing === 'member' || standing === 'held') continue;
-    if (standing === 'left') void host.leaveAtLast();
+    if (standing === 'left') void host.leaveWhenPossible();
     else power.off(host, 'away');
     changed = true;
   }
@@ -99,7 +102,7 @@ async function takeNodesOffline(cluster: PlayedCluster, { nodes }: Today): Promi
 }
 
 async function restoreServices(
-  cluster: PlayedCluster,
+  cluster: SimulatedCluster,
   known: ReadonlyMap<string, ServiceStatus>,
 ): Promise<void> {
   for (const { id, state, owner } of speaker(cluster)?.status().services ?? []) {
@@ -114,7 +117,7 @@ async function restoreServices(
 }
 
 function serviceCommand(
-  cluster: PlayedCluster,
+  cluster: SimulatedCluster,
   verb: ServiceVerb,
   service: string,
   node: string | null = null,
@@ -124,17 +127,20 @@ function serviceCommand(
   return awaited(cluster, daemon.service({ verb, service, ...(node !== null && { node }) }));
 }
 
-async function restrict(cluster: PlayedCluster, verb: RestrictVerb, node?: string): Promise<void> {
+async function restrict(cluster: SimulatedCluster, verb: RestrictVerb, node?: string): Promise<void> {
   const daemon = speaker(cluster);
   if (daemon !== undefined)
     await awaited(cluster, daemon.restrict({ verb, ...(node !== undefined && { node }) }));
 }
 
-function isKnown({ config }: PlayedCluster, id: string): boolean {
+function isKnown({ config }: SimulatedCluster, id: string): boolean {
   return config.services.some((service) => service.id === id);
 }
 
-function differences(cluster: PlayedCluster, known: ReadonlyMap<string, ServiceStatus>): readonly string[] {
+function differences(
+  cluster: SimulatedCluster,
+  known: ReadonlyMap<string, ServiceStatus>,
+): readonly string[] {
   return (speaker(cluster)?.status().services ?? []).flatMap(({ id, state, owner }) => {
     const service = known.get(id);
     if (service === undefined)

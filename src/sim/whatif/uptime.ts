@@ -7,7 +7,7 @@ import type { World } from '#src/sim/world-type.ts';
 export interface Uptime {
   /** Rechecks a service after one of its resources has started, stopped or failed. */
   look(service: string): void;
-  lookAtAll(): void;
+  updateAll(): void;
   /** The service's outages after `from`, in simulated time. The last one may be ongoing. */
   downtimes(service: string, from: Millis): readonly Downtime[];
   /** The node that runs the entire service, if any. */
@@ -55,7 +55,7 @@ export function createUptime({ services }: ClusterConfig, world: () => World): U
 
   return {
     look: update,
-    lookAtAll: () => services.forEach(({ id }) => void update(id)),
+    updateAll: () => services.forEach(({ id }) => void update(id)),
     where: (service) => wholeOn(service)[0],
     twice,
     downtimes(service, from) {

@@ -8,12 +8,12 @@ import { endingText } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { by, listed } from '#src/conditions/words.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { whyAway } from '../status/nodes.ts';
+import { offlineReason } from '../status/nodes.ts';
 import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
-import { linkFindings, linksWell } from './links.ts';
-import { serviceFindings, servicesWell } from './services.ts';
+import { healthyLinks, linkFindings } from './links.ts';
+import { healthyServices, serviceFindings } from './services.ts';
 
 /** A wait that ends automatically within this time is not reported. */
 const TRANSIENT_MS: Millis = 60_000;
@@ -74,13 +74,16 @@ function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[]
   if (local || view === null || view.members.includes(name) || standing === 'lost' || standing === 'held')
     return [];
   const isUp = peer === 'up' || peer === 'late';
-  const cause = whyAway(node);
+  const cause = offlineReason(node);
   const text = isUp
     ? `${name} is up but has not joined yet`
     : `${name} is offline${cause === '' ? '' : ` (${cause})`}, so services cannot fail over to it`;
   // The node may still be booting or powered off.
   const condition = { kind: 'repaired', what: `${name} has booted but does not join automatically` } as const;
-  const start = { ...startDaemon(name), ...((standing === 'fenced' || isToReboot(node)) && { condition }) };
+  const start = {
+    ...startDaemon(name),
+    ...((standing === 'fenced' || isRebootPending(node)) && { condition }),
+  };
   const steps = [isUp ? asStep('picket status', name) : start];
   return [{ area: 'daemon', severity: 'error', nodes: [name], text, since, steps }];
 }
@@ -112,14 +115,18 @@ function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
   return [];
 }
 
-function isToReboot({ reboot }: NodeStatus): boolean {
+function isRebootPending({ reboot }: NodeStatus): boolean {
   return reboot?.failed === null;
 }
 
 /** A drained standby node has no wait, but it still cannot accept services. */
 function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Finding[] {
   const { name, standby: directive } = node;
-  if (directive === undefined || isToReboot(node) || waits.some(({ since }) => since === directive.since))
+  if (
+    directive === undefined ||
+    isRebootPending(node) ||
+    waits.some(({ since }) => since === directive.since)
+  )
     return [];
   const severity = at - directive.since < FORGOTTEN ? 'warning' : 'error';
   const text = `${name} was put in standby${by(directive.who)} and accepts no services, even if another node fails`;
@@ -136,7 +143,7 @@ function waitFindings(wait: Condition, status: StatusDocument): readonly Finding
   const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
   const lines = steps.map(commandLine);
   const rebooting = nodes.find(
-    (one) => isToReboot(one) && lines.includes(commandLine(picket('online', one.name))),
+    (one) => isRebootPending(one) && lines.includes(commandLine(picket('online', one.name))),
   );
   // The commands of this wait would cancel the reboot, or fence the node before it is drained.
   if (rebooting !== undefined) {
@@ -197,7 +204,7 @@ function fallback(area: Area, node: string): Step {
   }
 }
 
-export function clusterWell(status: StatusDocument): readonly Well[] {
+export function healthyClusterAreas(status: StatusDocument): readonly Well[] {
   const { nodes, view, at, configVersion } = status;
   if (view === null) return [];
   const armed = nodes.filter(({ fencing: state }) => state?.armed === 'yes');
@@ -210,7 +217,7 @@ export function clusterWell(status: StatusDocument): readonly Well[] {
       : []),
     { area: 'cluster.xml', text: `version ${configVersion} is active on ${members}` },
     ...(view.quorate ? [{ area: 'quorum', text: `quorate with ${members}` } as const] : []),
-    ...linksWell(status),
-    ...servicesWell(status),
+    ...healthyLinks(status),
+    ...healthyServices(status),
   ];
 }

@@ -44,7 +44,7 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
   return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
 }
 
-export function guestsWell({ guests }: GuestsResult): readonly Well[] {
+export function healthyGuests({ guests }: GuestsResult): readonly Well[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
   return [{ area: 'guests', text: `${count} can start on every node` }];

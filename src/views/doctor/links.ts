@@ -78,7 +78,7 @@ function lateness({ timing, node }: StatusDocument): readonly Finding[] {
   ];
 }
 
-export function linksWell({ nodes }: StatusDocument): readonly Well[] {
+export function healthyLinks({ nodes }: StatusDocument): readonly Well[] {
   const others = nodes.filter(({ local, peer }) => !local && peer === 'up');
   const names = others[0]?.links.map(({ name }) => name) ?? [];
   if (names.length === 0) return [];

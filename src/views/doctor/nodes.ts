@@ -5,15 +5,15 @@ import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { listed, times } from '#src/conditions/words.ts';
+import { duration, took } from '#src/config/elapsed-time.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
-import { duration, took } from '#src/config/lengths-of-time.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
 import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
-import { drbdFindings, drbdWell } from './storage.ts';
+import { drbdFindings, healthyDrbd } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
@@ -152,7 +152,7 @@ export function problemFinding(node: string, problem: ConfigProblem, check: Step
 }
 
 /** One line for each area. The caller omits the areas that have errors. */
-export function nodesWell({ nodes }: DoctorResult): readonly Well[] {
+export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
   const reports = nodes.flatMap(({ node, look }): readonly NodeReport[] =>
     look === null ? [] : [{ node, look }],
   );
@@ -171,7 +171,7 @@ export function nodesWell({ nodes }: DoctorResult): readonly Well[] {
     look.host.disk === undefined ? [] : [`${bytes(look.host.disk.free)} free on ${node}`],
   );
   if (disks.length > 0) well.push({ area: 'disk', text: listed(disks) });
-  well.push(...drbdWell(reports.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
+  well.push(...healthyDrbd(reports.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
   const apart = nodes.flatMap(({ clock }) => (clock === null ? [] : [Math.abs(clock.ahead) + clock.unsure]));
   const synchronized = reports
     .filter(({ look }) => look.host.clock?.synchronised === true)

@@ -63,7 +63,7 @@ function findingsFor(service: ServiceStatus, { view, at }: StatusDocument): read
   return found;
 }
 
-export function servicesWell(status: StatusDocument): readonly Well[] {
+export function healthyServices(status: StatusDocument): readonly Well[] {
   if (status.view === null || status.services.length === 0) return [];
   const { members } = status.view;
   // The ledger keeps the last state of a lost node's services until that node is fenced.

@@ -64,7 +64,7 @@ function finding(
 }
 
 /** `all`: the resources of all nodes. */
-export function drbdWell(all: readonly DrbdResource[]): readonly Well[] {
+export function healthyDrbd(all: readonly DrbdResource[]): readonly Well[] {
   const names = new Set(all.map(({ name }) => name));
   if (names.size === 0 || all.some((resource) => findingsFor('', resource).length > 0)) return [];
   const what = names.size === 1 ? 'one DRBD resource is' : `${names.size} DRBD resources are`;

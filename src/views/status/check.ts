@@ -7,9 +7,9 @@ import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { firstOf, listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import { newWarnings } from './problems.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices } from './services.ts';
-import { newWarnings } from './trouble.ts';
 
 const CODES = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const;
 

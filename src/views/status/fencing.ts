@@ -7,7 +7,7 @@ import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { by, listed } from '#src/conditions/words.ts';
-import { took } from '#src/config/lengths-of-time.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import type { Cell, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
@@ -24,7 +24,7 @@ export function fencingRows(status: StatusDocument, palette: Palette): Rows {
 }
 
 /** `all nodes can be fenced, last verified ...`; undefined unless every relevant node is known to be fenceable. */
-export function calmFencing(status: StatusDocument): string | undefined {
+export function healthyFencingLine(status: StatusDocument): string | undefined {
   const nodes = toBeFenced(status);
   if (nodes.length === 0 || !nodes.every(({ fencing }) => fencing?.armed === 'yes')) return undefined;
   const names = listed(nodes.map(({ name }) => name));

@@ -21,7 +21,7 @@ export function lockspaceRows(
 }
 
 /** `2 running (images, lvm_vg0)`; undefined if there are no lockspaces or one is blocked. */
-export function calmLockspaces({ lockspaces = [] }: StatusDocument): string | undefined {
+export function healthyLockspacesLine({ lockspaces = [] }: StatusDocument): string | undefined {
   const isHealthy = lockspaces.length > 0 && lockspaces.every(({ state }) => state === 'running');
   return isHealthy
     ? `${lockspaces.length} running (${lockspaces.map(({ name }) => name).join(', ')})`

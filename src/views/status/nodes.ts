@@ -3,12 +3,12 @@
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { by } from '#src/conditions/words.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
 /** `node1 (this node), node2; all links up`; undefined if any node needs its own line. */
-export function calmNodes({ nodes: all, view }: StatusDocument): string | undefined {
+export function healthyNodesLine({ nodes: all, view }: StatusDocument): string | undefined {
   const nodes = withoutDeafLinks(all);
   if (nodes.length === 0 || view === null || !nodes.every(isHealthy)) return undefined;
   return `${nodes.map(nameText).join(', ')}; all links up`;
@@ -148,12 +148,12 @@ function nodeWhy(node: NodeStatus): string {
 }
 
 /** The reason without the daemon's advice on rejoining, which the redundancy line shows. */
-export function whyAway({ why, summary, steps = [] }: NodeStatus): string {
-  return summary ?? legacy.whyAway(why, steps);
+export function offlineReason({ why, summary, steps = [] }: NodeStatus): string {
+  return summary ?? legacy.offlineReason(why, steps);
 }
 
 function reasons(node: NodeStatus): readonly string[] {
-  const parts = node.standing === 'member' ? [] : [whyAway(node)];
+  const parts = node.standing === 'member' ? [] : [offlineReason(node)];
   if (node.standby !== undefined) parts.push(standbyWhy(node, node.standby.who));
   for (const { name, state, why } of node.health ?? []) {
     if (state === 'failing') parts.push(`health check ${name} failed: ${why}`);

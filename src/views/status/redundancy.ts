@@ -5,7 +5,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { wayBack } from '#src/conditions/remedies.ts';
+import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import { by } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
@@ -68,5 +68,5 @@ function remedyFor({ name, standing, peer, reboot }: NodeStatus, isOffline: bool
   if (peer === 'up' || peer === 'late') return advise``;
   const isExpected = standing === 'fenced' || standing === 'left' || standing === 'never';
   const cause = standing === 'left' ? '; picketd was stopped or the host was shut down' : '';
-  return isExpected ? advise`${cause}; ${wayBack(name, standing === 'fenced')}` : advise``;
+  return isExpected ? advise`${cause}; ${rejoinAdvice(name, standing === 'fenced')}` : advise``;
 }

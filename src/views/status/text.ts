@@ -8,12 +8,12 @@ import { oneLine } from '#src/config/harmless.ts';
 import { type Cell, columns, type Look, wrap } from '../columns.ts';
 import { clockTime } from '../times.ts';
 import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
-import { calmFencing, fenceRows, fencingRows, lastFence, unarmed } from './fencing.ts';
-import { calmLockspaces, lockspaceRows } from './lockspaces.ts';
-import { calmNodes, nodeRows, nodeSentences } from './nodes.ts';
+import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
+import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
+import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
+import { problemSections } from './problems.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
-import { problemSections } from './trouble.ts';
 
 const FENCES_SHOWN = 5;
 
@@ -47,9 +47,9 @@ function wholeTables(status: StatusDocument, look: Look): readonly Section[] {
 /** Tables for the parts that need attention, followed by one line for each healthy part. */
 function shortTables(status: StatusDocument, look: Look): readonly Section[] {
   const { palette, width } = look;
-  const nodes = calmNodes(status);
-  const fencing = calmFencing(status);
-  const lockspaces = calmLockspaces(status);
+  const nodes = healthyNodesLine(status);
+  const fencing = healthyFencingLine(status);
+  const lockspaces = healthyLockspacesLine(status);
   const after = aftermath(status);
   const healthy: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
     ['Nodes', nodes],

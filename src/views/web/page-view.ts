@@ -4,8 +4,8 @@ import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.
 import type { ClusterEvent, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
 import { check, headlines } from '#src/views/status/check.ts';
 import { failoverLine, isAway, partsOf } from '#src/views/status/failover.ts';
 import { ARMED, fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';

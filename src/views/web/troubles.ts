@@ -9,18 +9,18 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import { aftermath, failoverLine } from '#src/views/status/failover.ts';
-import { redundancy } from '#src/views/status/redundancy.ts';
-import { stuckText } from '#src/views/status/services.ts';
 import {
+  labeledEndings,
   newWarnings,
+  type ProblemGroup,
   sameFailures,
   sameWaits,
-  type ProblemGroup,
   untilTitle,
-  waysOut,
-} from '#src/views/status/trouble.ts';
+} from '#src/views/status/problems.ts';
+import { redundancy } from '#src/views/status/redundancy.ts';
+import { stuckText } from '#src/views/status/services.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { wordsOf } from './words.ts';
@@ -94,7 +94,7 @@ function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }:
       until === null || until <= at
         ? ''
         : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
-    ways: waysOut(first).map(({ title, text, steps }) => ({ title, text: wordsOf(text, steps) })),
+    ways: labeledEndings(first).map(({ title, text, steps }) => ({ title, text: wordsOf(text, steps) })),
   };
 }
 

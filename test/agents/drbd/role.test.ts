@@ -28,7 +28,7 @@ async function start(off: string): Promise<{ readonly ok: boolean; readonly prom
   const { ok } = await promote({
     resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0', wait_connect: '0' } },
     ports: { clock: createClock(), commands: { run }, files },
-    runFolder: '/run',
+    runDirectory: '/run',
     timeout: 1_000,
     cancel: new AbortController().signal,
   } as unknown as Operation);

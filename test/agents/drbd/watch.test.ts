@@ -36,11 +36,11 @@ function followed() {
     },
   };
   const watch = createDrbdWatch({ clock, commands }, drbd, {}, SILENT);
-  const lookAtAll = (): Promise<unknown> => Promise.all(NAMES.map((name) => watch.look(name)));
+  const updateAll = (): Promise<unknown> => Promise.all(NAMES.map((name) => watch.look(name)));
   return {
     watch,
     state,
-    lookAtAll,
+    updateAll,
     clock,
     run: (ms: number) => timeline.run(ms, () => {}),
     report: (text = 'change resource name:r0') => line(text),
@@ -49,28 +49,28 @@ function followed() {
 }
 
 test('thirty quiet devices: one status in an hour, however often each is looked at', async () => {
-  const { state, lookAtAll, run, report } = followed();
+  const { state, updateAll, run, report } = followed();
   report('exists -');
   await run(100);
   for (let minute = 0; minute < 60; minute += 1) {
-    await lookAtAll();
+    await updateAll();
     await run(60_000);
   }
   expect(state).toMatchObject({ looks: 1, followers: 1 });
 });
 
 test('a change is told once to each listener, and looked at once by all', async () => {
-  const { watch, state, lookAtAll, run, report } = followed();
+  const { watch, state, updateAll, run, report } = followed();
   report('exists -');
   await run(100);
-  await lookAtAll();
+  await updateAll();
   let told = 0;
   const leave = watch.listen(() => {
     told += 1;
   });
   for (let lines = 0; lines < 5; lines += 1) report();
   await run(100);
-  await lookAtAll();
+  await updateAll();
   expect([told, state.looks]).toEqual([1, 2]);
   leave();
   report();
@@ -91,10 +91,10 @@ test('what has changed is looked at again, and the others are known', async () =
 });
 
 test('while nobody reports, each round is a look of its own; the program is started again', async () => {
-  const { state, lookAtAll, run, die } = followed();
+  const { state, updateAll, run, die } = followed();
   die();
-  await lookAtAll();
-  await lookAtAll();
+  await updateAll();
+  await updateAll();
   expect(state.looks).toBe(2);
   await run(1_000);
   expect(state.followers).toBe(2);

@@ -1,7 +1,7 @@
 /** Locks of NFS clients are given up for a whole file system: only the last export of it may do that. */
 import { expect, it } from 'vitest';
 import type { Agent } from '#src/agents/agent.ts';
-import { sparingLocks } from '#src/agents/mapped/export-locks.ts';
+import { preservingLocks } from '#src/agents/mapped/export-locks.ts';
 import { agents } from '#src/agents/registry.ts';
 import { ports } from '#test/agents/bed.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -29,12 +29,12 @@ async function unlocks(...exports: readonly string[]): Promise<boolean> {
   const read = async (path: string): Promise<Uint8Array> =>
     new TextEncoder().encode(path === '/var/lib/nfs/etab' ? etab : FILES[path]);
   const attributes = { path: '/srv/a', target: '10.0.0.0/24' };
-  const stopped = await sparingLocks(recording).stop({
+  const stopped = await preservingLocks(recording).stop({
     resource: { type: 'nfsclient', name: 'it', attributes },
     service: 'service:a',
     nodeName: 'node1',
     clusterName: 'lab',
-    runFolder: '/nowhere',
+    runDirectory: '/nowhere',
     log: SILENT,
     ports: { ...ports, files: { ...ports.files, read } },
     timeout: 1_000,

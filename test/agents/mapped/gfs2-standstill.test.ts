@@ -1,8 +1,8 @@
 /** A GFS2 stands still until a lost node is proven off, and so does the OCF agent that looks at it. */
 import { expect, it } from 'vitest';
 import type { Agent, MonitorResult, Operation } from '#src/agents/agent.ts';
-import { createExistingTypes } from '#src/agents/existing-types.ts';
 import { instanceName } from '#src/agents/instance.ts';
+import { createExistingTypes } from '#src/agents/rgmanager-types.ts';
 
 const MOUNTS = '51 29 253:0 / /images rw,relatime shared:9 - gfs2 /dev/mapper/vg1-images rw,localflocks\n';
 const SILENT: MonitorResult = { status: 'unknown', reason: 'monitor gave no answer within 40 s' };
@@ -35,7 +35,7 @@ function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look
     resource: { type: 'gfs2', name: 'images', attributes: { mountpoint, device: '/dev/vg1/images' } },
     service,
     nodeName: 'n2',
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     ports: { files, commands },
   } as unknown as Operation;
   const types = createExistingTypes({ monitor: async () => said } as unknown as Agent);

@@ -1,7 +1,7 @@
 /** What the kernel says of a GFS2 that it has given up, in the files that it has for that. */
 import { expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
-import { noticingWithdrawal } from '#src/agents/mapped/gfs2-withdrawal.ts';
+import { detectingWithdrawal } from '#src/agents/mapped/gfs2-withdrawal.ts';
 import type { Files } from '#src/host/ports.ts';
 
 const MOUNTS = '51 29 253:0 / /images rw,relatime shared:9 - gfs2 /dev/mapper/vg1-images rw,localflocks\n';
@@ -31,7 +31,7 @@ function operation(withdraw: string): Operation {
 }
 
 const OK: OperationResult = { ok: true };
-const agent = noticingWithdrawal({
+const agent = detectingWithdrawal({
   monitor: async () => ({ status: 'running', reason: '' }),
   stop: async () => OK,
 } as unknown as Agent);

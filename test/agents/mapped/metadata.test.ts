@@ -1,9 +1,9 @@
 /** The tables against the agents that are installed: whatever Picket hands over must be a parameter of the agent. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { TABLES } from '#src/agents/existing-types.ts';
 import { parameterNames } from '#src/agents/mapped/mapped-type.ts';
 import { agents } from '#src/agents/registry.ts';
+import { TABLES } from '#src/agents/rgmanager-types.ts';
 
 const ROOT = '/usr/lib/ocf';
 

@@ -27,7 +27,7 @@ function operation(
     name: 'web0',
     attributes: { activation_mode: 'exclusive', ...attributes },
   };
-  return { resource, ports: { commands }, runFolder: '/run/picket', ran } as unknown as ReturnType<
+  return { resource, ports: { commands }, runDirectory: '/run/picket', ran } as unknown as ReturnType<
     typeof operation
   >;
 }

@@ -1,9 +1,9 @@
 /** What the OCF agents are given for resources as existing files write them. */
 import { describe, expect, it } from 'vitest';
-import { TABLES } from '#src/agents/existing-types.ts';
 import { asOcf } from '#src/agents/mapped/create-mapped.ts';
 import { type MappedType, parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { agents } from '#src/agents/registry.ts';
+import { TABLES } from '#src/agents/rgmanager-types.ts';
 import { type Bed, makeBed } from '#test/agents/bed.ts';
 
 type Attributes = Record<string, string>;

@@ -71,7 +71,7 @@ export function play(
   const notes = new Map<string, Uint8Array>();
   const files = {
     ...ports.files,
-    makeFolder: async () => undefined,
+    makeDirectory: async () => undefined,
     writeDurably: async (path: string, data: Uint8Array) => void notes.set(path, data),
     remove: async (path: string) => void notes.delete(path),
     stat: async (path: string) =>
@@ -85,7 +85,7 @@ export function play(
     service: 'vm:g',
     nodeName: 'n1',
     clusterName: 'lab',
-    runFolder: '/nowhere',
+    runDirectory: '/nowhere',
     ports: { clock, files, commands: { ...ports.commands, ...virshPorts(run).commands } },
     log: SILENT,
     timeout: 165_000,

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { METRICS } from '#src/api/metrics/catalogue.ts';
+import { METRICS } from '#src/api/metrics/catalog.ts';
 import { metricsText } from '#src/api/metrics/exposition.ts';
 import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import { serveMetrics } from '#src/api/metrics/metrics-server.ts';

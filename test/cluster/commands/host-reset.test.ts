@@ -93,7 +93,7 @@ describe('a host that needs a reset', () => {
 
   test('waits for a node that can fence it', async () => {
     const world = await runningCluster(PLAN);
-    void world.host(2).leaveAtLast();
+    void world.host(2).leaveWhenPossible();
     await world.until('all runs on the other', () => world.where('service:b').includes(1));
     world.services.behave('service:images', 1, { monitor: 'withdrawn' });
     await world.run(30_000);

@@ -16,7 +16,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 function telling(...off: readonly string[]): ReturnType<typeof createProvenOff> {
   return createProvenOff({
     files: createFiles(),
-    runFolder: folder,
+    runDirectory: folder,
     names: () => Promise.resolve(off),
     log: SILENT,
   });

@@ -1,6 +1,6 @@
 /** A node is recorded as off and is heard all the same: whoever said so was wrong, and nothing more is started on that. */
 import { describe, expect, test } from 'vitest';
-import { countsAsOff, findFalseFence } from '#src/cluster/fencing/false-fence.ts';
+import { findFalseFence, isConfirmedOff } from '#src/cluster/fencing/false-fence.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import {
   asked,
@@ -78,7 +78,7 @@ describe('it is a lie', () => {
 
   test('a proof about another start of the daemon says nothing', () => {
     const ledger = ledgerOf(record('node:2', nodeEntry('fenced', incarnation(2))));
-    expect(countsAsOff(ledger, member(2))).toBe(true);
-    expect(countsAsOff(ledger, member(2, incarnation(2, 2)))).toBe(false);
+    expect(isConfirmedOff(ledger, member(2))).toBe(true);
+    expect(isConfirmedOff(ledger, member(2, incarnation(2, 2)))).toBe(false);
   });
 });

@@ -25,7 +25,7 @@ const owned = (owners: Readonly<Record<string, number>>) =>
 
 function race(self: number, owners: Readonly<Record<string, number>>, extra: Partial<RaceInput> = {}) {
   const input = { config, self, peer: 3 - self, ledger: owned(owners), ledgerBeforeDoubt: undefined };
-  return raceTurn({ ...input, knowsLittle: false, ...extra });
+  return raceTurn({ ...input, mayBeOutdated: false, ...extra });
 }
 
 test('a node is worth one for each service that it owns, and its priority', () => {
@@ -57,7 +57,7 @@ describe('of two nodes', () => {
   });
 
   test('a daemon that has just been started can not know what the one before it did last', () => {
-    expect(race(1, { a: 1 }, { knowsLittle: true }).place).toBe('unsure');
+    expect(race(1, { a: 1 }, { mayBeOutdated: true }).place).toBe('unsure');
   });
 });
 

@@ -1,6 +1,11 @@
 /** What is said of a node that may be down, and is not. */
 import { expect, test } from 'vitest';
-import { confirmByHand, mendOwnLinks, signOfLife, whatIsSeen } from '#src/cluster/fencing/signs-of-life.ts';
+import {
+  manualConfirmation,
+  observationsOf,
+  repairOwnLinks,
+  signOfLife,
+} from '#src/cluster/fencing/signs-of-life.ts';
 import { Detector } from '#src/membership/detector.ts';
 import { mergeContext } from '#test/cluster/support/merge.ts';
 import { epoch, heartbeat, member } from '#test/membership/support/samples.ts';
@@ -52,23 +57,23 @@ test.each([
 const DARK = { self: 1, config, peers: [peer], view: undefined, silent: new Set([2]) };
 
 test('silence of a host is no proof, and whoever confirms it down is sent to look', () => {
-  expect(whatIsSeen(2, DARK)).toEqual([
+  expect(observationsOf(2, DARK)).toEqual([
     'its host does not answer ping: node2 has no power or has crashed, or the network to it is cut and it still runs',
   ]);
-  const { text, steps } = confirmByHand(2, DARK);
+  const { text, steps } = manualConfirmation(2, DARK);
   expect(text).toContain('at the host itself');
   expect(steps).toMatchObject([{ command: ['picket', 'confirm-down', 'node2'] }]);
 });
 
 test('a host that answers that nobody listens has power: nobody confirms it down', () => {
   const sight = { ...DARK, peers: [{ ...peer, refusedFor: 1 }] };
-  expect(whatIsSeen(2, sight).join()).toContain('picketd does not run there');
-  expect(confirmByHand(2, sight).text).toBe('');
+  expect(observationsOf(2, sight).join()).toContain('picketd does not run there');
+  expect(manualConfirmation(2, sight).text).toBe('');
 });
 
 test('a node whose own cables are out says that first', () => {
   const deaf = new Map(config.heartbeat.links.map((_, link) => [link, 'no carrier']));
-  expect(whatIsSeen(2, { ...DARK, deaf }).join()).toMatch(/no link of node1 works .*no carrier/);
-  const [look] = mendOwnLinks({ ...DARK, deaf }).steps;
+  expect(observationsOf(2, { ...DARK, deaf }).join()).toMatch(/no link of node1 works .*no carrier/);
+  const [look] = repairOwnLinks({ ...DARK, deaf }).steps;
   expect(look).toEqual({ command: ['ip', '-brief', 'link'], on: 'node1' });
 });

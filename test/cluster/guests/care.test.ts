@@ -38,7 +38,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
     },
   };
   const agents = guardGuests(
-    { agents: { types: ['vm'], find: () => agent as never }, guestsFolder: '/guests' },
+    { agents: { types: ['vm'], find: () => agent as never }, guestsDirectory: '/guests' },
     () => care,
   );
   return { result: await agents.find('vm')?.start(START), done };

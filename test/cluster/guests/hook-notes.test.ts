@@ -8,7 +8,7 @@ function notes(disk = new Map<string, string>()) {
   const files = {
     read: async (path: string) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
     writeDurably: async (path: string, data: Uint8Array) => void disk.set(path, Buffer.from(data).toString()),
-    makeFolder: async () => {},
+    makeDirectory: async () => {},
     remove: async (path: string) => void disk.delete(path),
     list: async (folder: string) =>
       [...disk.keys()]

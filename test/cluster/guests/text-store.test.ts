@@ -25,7 +25,7 @@ function node(ledger: Ledger, others: Readonly<Record<string, string>> = {}) {
     files: {
       read: async (path) => disk.get(path),
       writeDurably: async (path, data) => void disk.set(path, data),
-      makeFolder: async () => {},
+      makeDirectory: async () => {},
       remove: async (path) => void disk.delete(path),
       list: async () => [],
     },

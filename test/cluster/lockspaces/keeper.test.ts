@@ -24,7 +24,7 @@ test('the program that holds them ends: the node still has them, and takes them 
   const followed: ((how: string) => void)[] = [];
   const nothing = (): Promise<void> => Promise.resolve();
   const lockManager: LockManager = {
-    isLedByOthers: async () => false,
+    isDlmControldInUse: async () => false,
     begin: nothing,
     addPeer: nothing,
     removePeer: nothing,
@@ -47,7 +47,7 @@ test('the program that holds them ends: the node still has them, and takes them 
     isNeeded: () => true,
     lockManager,
     files,
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     epoch: () => EPOCH,
     confirmed: () => undefined,
     changed: () => {},
@@ -73,7 +73,7 @@ test.each([
 ])('dlm_controld leads the lock manager, %s', async (_, names, answer) => {
   const { timeline, files, life, done } = testDisk();
   const lockManager = {
-    isLedByOthers: async () => true,
+    isDlmControldInUse: async () => true,
     peers: async () => [],
     lockspaces: async () => new Map(names.map((name) => [name, [1]])),
   } as unknown as LockManager;
@@ -84,7 +84,7 @@ test.each([
     isNeeded: () => true,
     lockManager,
     files,
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     epoch: () => EPOCH,
     confirmed: () => undefined,
     changed: () => {},
@@ -115,7 +115,7 @@ test('nobody held them, and that could not be noted: they count as stopped also 
   let looks = 0;
   let isFull = false;
   const lockManager = {
-    isLedByOthers: async () => false,
+    isDlmControldInUse: async () => false,
     begin: async () => {},
     addPeer: async () => {},
     peers: async () => [1],
@@ -139,7 +139,7 @@ test('nobody held them, and that could not be noted: they count as stopped also 
     isNeeded: () => true,
     lockManager,
     files: full,
-    runFolder: '/run/picket',
+    runDirectory: '/run/picket',
     epoch: () => EPOCH,
     confirmed: () => undefined,
     changed: () => {},
@@ -165,7 +165,7 @@ function mounting() {
       config: () => clusterConfig({ nodes: 1, services: [] }),
       isNeeded: () => true,
       files,
-      runFolder: '/run/picket',
+      runDirectory: '/run/picket',
       epoch: () => EPOCH,
       confirmed: () => undefined,
       changed: () => {},
@@ -178,7 +178,7 @@ function mounting() {
         stop: nothing,
         start: nothing,
         settle,
-        isLedByOthers: async () => false,
+        isDlmControldInUse: async () => false,
         peers: async () => [],
         replaysOnLeave: async () => false,
         lockspaces: async () => new Map([['images', members]]),

@@ -30,7 +30,7 @@ async function mounting(replays = true) {
     begin: nothing,
     addPeer: nothing,
     removePeer: nothing,
-    async isLedByOthers() {
+    async isDlmControldInUse() {
       if (kernel.fails) throw new HostError('EIO', 'the check timed out');
       return false;
     },
@@ -58,7 +58,7 @@ async function mounting(replays = true) {
       isNeeded: () => true,
       lockManager,
       files,
-      runFolder: '/run/picket',
+      runDirectory: '/run/picket',
       epoch: () => EPOCH,
       confirmed: () => undefined,
       changed: () => {},

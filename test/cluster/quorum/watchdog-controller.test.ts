@@ -117,7 +117,7 @@ test('feedings that fail for a while do not reset the node: they go on within th
 test('a node that can not feed before its shot counts as one that stands still: the other may find it so', async () => {
   const { clock, bmc, controller, pass } = await withBmc();
   await pass(2);
-  expect(controller.feedBeforeShot()).toBe(-Infinity);
+  expect(controller.feedBeforeFence()).toBe(-Infinity);
   bmc.isDeaf = true;
-  expect(controller.feedBeforeShot()).toBe(clock.now());
+  expect(controller.feedBeforeFence()).toBe(clock.now());
 });

@@ -26,7 +26,7 @@ async function migrate(
     members: new Set([1, 2]),
     nodeName: (id) => `n${id}`,
     mustLend: () => mustLend,
-    saidOnTheWay: () => {},
+    reportMigrationProgress: () => {},
     clock: createClock(createTimeline(), 0, { over: false }),
     log: SILENT,
   });

@@ -6,7 +6,7 @@ import {
   warningsKey,
   warningsRecord,
 } from '#src/cluster/ledger/warning-records.ts';
-import { toldByOthers } from '#src/cluster/status/warnings.ts';
+import { publishedByPeers } from '#src/cluster/status/warnings.ts';
 import { condition } from '#src/conditions/catalog.ts';
 
 const OWN = [
@@ -23,7 +23,7 @@ function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
   const ledger = new Map([[warningsKey(2), { value: readWarnings(JSON.stringify(record)) }]]);
   const input = { config: { nodes }, self: 1, view: { members: nodes }, ledger };
-  return toldByOthers(input as unknown as Parameters<typeof toldByOthers>[0]);
+  return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]);
 }
 
 test.each([

@@ -74,7 +74,7 @@ export function coordinatorOn(
     knowsPast: () => true,
     resumedSince: () => undefined,
     toLeave: UNHINDERED.toLeave,
-    saidOnTheWay: UNHINDERED.saidOnTheWay,
+    reportMigrationProgress: UNHINDERED.reportMigrationProgress,
     leaving: options.leaving ?? (() => new Set()),
     held: () => [],
     falseFence: () => undefined,

@@ -7,7 +7,7 @@ export const UNHINDERED = {
   behind: () => undefined,
   almostReady: () => false,
   unready: () => ({}),
-  needsGroundwork: () => false,
+  needsPrerequisites: () => false,
   unhealthy: () => undefined,
   healthySince: () => 0,
   isChanging: () => false,
@@ -17,5 +17,5 @@ export const UNHINDERED = {
   migratable: () => ({ can: false, why: 'nothing in it can migrate' }),
   canMoveExternally: () => false,
   mustLend: () => false,
-  saidOnTheWay: () => {},
+  reportMigrationProgress: () => {},
 } satisfies Partial<ServiceControllerDeps>;

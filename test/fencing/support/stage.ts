@@ -1,7 +1,7 @@
 /** The fence machine on a stage: actors that answer when the test says so, a clock that is wound by hand. */
 import { expect } from 'vitest';
 import { createActor, fromPromise } from 'xstate';
-import type { AttemptFailure, Look, Proof, Shots } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceContext } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceHelp, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
@@ -12,7 +12,7 @@ import { device, method, request } from '#test/fencing/support/world.ts';
 import { type HandClock, handClock } from '#test/host/hand-clock.ts';
 
 export const FAILED: AttemptFailure = { kind: 'failed', device: 'ipmi2', reason: 'no answer' };
-export const SHOT: Shots = { kind: 'shot', agentMs: 30, shotMs: 20, readOff: false };
+export const SHOT: PowerOffResult = { kind: 'shot', agentMs: 30, shotMs: 20, readOff: false };
 export const PROVEN: Proof = {
   kind: 'proven',
   evidence: 'status read off twice',
@@ -54,7 +54,7 @@ export const HELPED: HelpAnswer = {
 interface Answers {
   look: Look;
   plan: MethodPlan | UnusableMethod;
-  shoot: Shots | AttemptFailure;
+  shoot: PowerOffResult | AttemptFailure;
   verify: Proof | AttemptFailure;
   powerOn: boolean;
   announce: boolean;

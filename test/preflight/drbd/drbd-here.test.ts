@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
-import { lookForThings } from '#src/preflight/things-here.ts';
+import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
 import { type PretendedHost, pretend } from '../pretended-host.ts';
 import { GOOD_84 } from './samples.ts';
 
@@ -55,7 +55,7 @@ async function look(host: PretendedHost, guests = GUESTS) {
   if (config === undefined || fencePlaces === undefined) throw new Error('refused');
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'node1');
   const ports = pretend(host);
-  const found = await lookForThings(
+  const found = await checkHostRequirements(
     ports,
     wanted.filter(({ kind }) => kind === 'drbd'),
   );

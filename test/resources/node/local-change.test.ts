@@ -101,7 +101,7 @@ test('what was found stopped after a crash of the daemon is known to be stopped 
   const before = bed.daemon([config], { configId: 'one' });
   expect((await before.start(config.id)).ok).toBe(true);
   // Its stop was on the way when the daemon died, and nobody noted that it succeeded.
-  const other = bed.daemon([config], { configId: 'one', journalFolder: bed.path('other') });
+  const other = bed.daemon([config], { configId: 'one', journalDirectory: bed.path('other') });
   await other.stop(config.id);
   const after = bed.daemon([config], { configId: 'one' });
   await after.recover();

@@ -63,7 +63,7 @@ async function interruptedStart(
 it('ends the programs of an interrupted start before anyone looks', async () => {
   const { folder, end } = await interruptedStart(hangs());
   const orphan = group('pid');
-  const after = bed.daemon([web(slowly('true'))], { journalFolder: folder });
+  const after = bed.daemon([web(slowly('true'))], { journalDirectory: folder });
   await after.recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(false);
   await end();
@@ -75,14 +75,14 @@ it('also finds what has left the process group and was never noted', async () =>
   const orphan = group('pid');
   const text = readFileSync(`${folder}/operations.json`, 'utf8');
   writeFileSync(`${folder}/operations.json`, text.replace(/"groups":\[[^\]]*\]/, '"groups":[]'));
-  await bed.daemon([web()], { journalFolder: folder }).recover();
+  await bed.daemon([web()], { journalDirectory: folder }).recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(false);
   await end();
 });
 
 it('leaves the program itself alone: it is found by its record', async () => {
   const { folder, end } = await interruptedStart(hangs());
-  const after = bed.daemon([web(program('app'))], { journalFolder: folder });
+  const after = bed.daemon([web(program('app'))], { journalDirectory: folder });
   await after.recover();
   expect(await after.probe(WEB)).toEqual({ state: 'running', reason: '' });
   await end();
@@ -91,7 +91,7 @@ it('leaves the program itself alone: it is found by its record', async () => {
 it('forgets the operations of an earlier boot', async () => {
   const { folder, end } = await interruptedStart(hangs());
   const orphan = group('pid');
-  await bed.daemon([web()], { journalFolder: folder, bootId: 'b'.repeat(32) }).recover();
+  await bed.daemon([web()], { journalDirectory: folder, bootId: 'b'.repeat(32) }).recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(true);
   await end();
 });

@@ -355,7 +355,7 @@ describe.runIf(process.getuid?.() === 0)('a full disk', () => {
   }
 
   it('refuses a start in words, carries out a stop, and goes on when there is room again', async () => {
-    const daemon = bed.daemon([web(bed.traced('app'))], { journalFolder: disk });
+    const daemon = bed.daemon([web(bed.traced('app'))], { journalDirectory: disk });
     await daemon.probe(WEB);
     fill();
     expect(await daemon.start(WEB)).toMatchObject({

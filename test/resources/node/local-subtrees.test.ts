@@ -134,7 +134,9 @@ describe('__independent_subtree="1"', () => {
 
   it('waits while the node is not sure that it still owns the service', async () => {
     let sure = false;
-    const daemon = bed.daemon([web(traced('ip'), traced('app', restart))], { mayMend: () => sure });
+    const daemon = bed.daemon([web(traced('ip'), traced('app', restart))], {
+      mayRestartResources: () => sure,
+    });
     await daemon.start(WEB);
     kill('app');
     await until('its end', () => !existsSync(`/proc/${pidOf('app')}`));

@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
 import {
+  dependencyStopReason,
   dependentsOf,
   frozenAbove,
-  mustMakeWay,
   stopsFirst,
   stopWaves,
 } from '#src/resources/rules/dependents.ts';
@@ -32,7 +32,7 @@ describe('what has to make way', () => {
   const all = services({ name: 'disk' }, { name: 'guest', depend: ['service:disk'] });
   const why = (disk: ServiceEntry, guest: ServiceEntry): string | undefined => {
     const index = createServiceIndex(all, ({ name }) => (name === 'disk' ? disk : guest));
-    return mustMakeWay(index, all[1] as ServiceConfig);
+    return dependencyStopReason(index, all[1] as ServiceConfig);
   };
 
   it.each([
@@ -64,7 +64,7 @@ describe('what has to make way', () => {
     const index = createServiceIndex(soft, ({ name }) =>
       name === 'disk' ? entry('stopped') : entry('started'),
     );
-    expect(mustMakeWay(index, soft[1] as ServiceConfig)).toBeUndefined();
+    expect(dependencyStopReason(index, soft[1] as ServiceConfig)).toBeUndefined();
   });
 
   it('is judged by the instance on its own node', () => {
@@ -75,7 +75,7 @@ describe('what has to make way', () => {
         if (only === undefined) return entry('started', { owner });
         return only === 1 ? entry('started') : entry('stopped');
       });
-      return mustMakeWay(index, guest);
+      return dependencyStopReason(index, guest);
     };
     expect(at(1)).toBeUndefined();
     expect(at(2)).toContain('service:base@n2');

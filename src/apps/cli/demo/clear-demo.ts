@@ -3,10 +3,11 @@ import { readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock } from '#src/host/ports.ts';
-import { cutPower, FOLDER_PREFIX } from './power.ts';
+import { cutPower, DIRECTORY_PREFIX } from './power.ts';
 
 async function clear(directory: string, clock: Clock): Promise<void> {
-  if (!basename(directory).startsWith(FOLDER_PREFIX)) throw new Error(`${directory} is not a demo directory`);
+  if (!basename(directory).startsWith(DIRECTORY_PREFIX))
+    throw new Error(`${directory} is not a demo directory`);
   const nodes = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   await Promise.all(nodes.map((node) => cutPower(join(directory, node.name), clock)));
   rmSync(directory, { recursive: true, force: true });

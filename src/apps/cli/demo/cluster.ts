@@ -14,7 +14,7 @@ import { programFile } from '#src/host/installation.ts';
 import type { Host, Random } from '#src/host/ports.ts';
 import { clusterXml, type Timing } from './cluster-xml.ts';
 import { type DaemonChoice, type LocalNode, localNode } from './node.ts';
-import { FOLDER_PREFIX } from './power.ts';
+import { DIRECTORY_PREFIX } from './power.ts';
 
 export interface Cluster {
   readonly folder: string;
@@ -46,7 +46,7 @@ export async function prepareCluster(
 ): Promise<Cluster> {
   const addresses = await findAddresses(options.nodes.length, ports.random);
   // The path of a Unix socket is limited to 107 characters.
-  const folder = mkdtempSync(join(tmpdir().length > 60 ? '/tmp' : tmpdir(), FOLDER_PREFIX));
+  const folder = mkdtempSync(join(tmpdir().length > 60 ? '/tmp' : tmpdir(), DIRECTORY_PREFIX));
   const guard = spawn(
     '/bin/sh',
     [

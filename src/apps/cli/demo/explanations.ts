@@ -63,7 +63,7 @@ export function endingText({ ok, ...result }: DemoOutcome): string {
 }
 
 /** How to use the CLI with the demo's cluster. */
-export function lookAround(nodes: readonly LocalNode[]): string {
+export function demoUsageHints(nodes: readonly LocalNode[]): string {
   const cli = commandLine({ command: [commandFile('picket')] });
   const [, survivor] = nodes;
   const socket = survivor?.socket ?? '';

@@ -10,7 +10,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type Clock, pause } from '#src/host/ports.ts';
 
 /** The name prefix of every demo directory. No other directory is ever removed. */
-export const FOLDER_PREFIX = 'picket-demo-';
+export const DIRECTORY_PREFIX = 'picket-demo-';
 
 interface Row {
   readonly pid: number;

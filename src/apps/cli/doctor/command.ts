@@ -8,14 +8,14 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { clusterFindings, clusterWell } from '#src/views/doctor/cluster.ts';
+import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
-import { guestFindings, guestsWell } from '#src/views/doctor/guests.ts';
-import { hostFindings, nodeFindings, nodesWell } from '#src/views/doctor/nodes.ts';
+import { guestFindings, healthyGuests } from '#src/views/doctor/guests.ts';
+import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { palette, print, width } from '../terminal.ts';
-import { findAlone } from './alone.ts';
 import { hostHere } from './host.ts';
+import { findWithoutDaemon } from './without-daemon.ts';
 
 /** The check queries libvirt on every node about every guest, and tests the connections between the nodes. */
 const GUESTS_TIMEOUT_MS: Millis = 60_000;
@@ -28,7 +28,7 @@ export async function doctorCommand(
   const now = createClock().wall();
   const status = await client.status().catch(asControlError);
   if (status instanceof ControlError) {
-    const report = { findings: await findAlone(status, now), well: [] };
+    const report = { findings: await findWithoutDaemon(status, now), well: [] };
     const error = { kind: status.kind, error: status.message };
     return printReport(report, now, json === true, { ...error, nodes: [], guests: [] });
   }
@@ -63,9 +63,9 @@ export async function examine(
     ...(guests instanceof ControlError ? [guestCheckFailure(guests, status.node)] : guestFindings(guests)),
   ];
   const well = [
-    ...(looked instanceof ControlError ? [] : nodesWell(looked)),
-    ...clusterWell(status),
-    ...(guests instanceof ControlError ? [] : guestsWell(guests)),
+    ...(looked instanceof ControlError ? [] : healthyNodeAreas(looked)),
+    ...healthyClusterAreas(status),
+    ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
   return { report: { findings: sorted(findings), well }, guests, looked };
 }

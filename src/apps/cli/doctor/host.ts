@@ -3,7 +3,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import { lookAtHost } from '#src/preflight/look-at-host.ts';
+import { inspectHost } from '#src/preflight/inspect-host.ts';
 
 const STATE = '/var/lib/picket';
 
@@ -26,10 +26,10 @@ export async function keepsVersion(files: Files): Promise<boolean> {
 }
 
 export function hostHere(files: Files): Promise<HostFacts> {
-  return lookAtHost({ clock: createClock(), commands: createCommands(), files }, STATE);
+  return inspectHost({ clock: createClock(), commands: createCommands(), files }, STATE);
 }
 
-export function lastEndHere(): Promise<string | undefined> {
+export function lastExitHere(): Promise<string | undefined> {
   return lastEnd(createCommands());
 }
 

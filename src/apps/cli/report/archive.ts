@@ -8,7 +8,7 @@ import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts'
 import { CliError } from '../run.ts';
 import type { ReportPorts } from './ports.ts';
 
-export interface Workshop {
+export interface ArchiveBuilder {
   /** Adds a file. `name` is its path inside the archive. */
   add(name: string, text: string): Promise<void>;
   /** Unpacks another node's gzipped part. Returns undefined if the data is invalid. */
@@ -24,7 +24,11 @@ const PACK_MS: Millis = 10 * 60_000;
 const UNPACKED_BYTES = Math.round(1.5 * PART_LIMIT);
 
 /** `output` must not exist yet. The archive contains a single directory, `top`. */
-export async function openWorkshop(ports: ReportPorts, output: string, top: string): Promise<Workshop> {
+export async function openArchiveBuilder(
+  ports: ReportPorts,
+  output: string,
+  top: string,
+): Promise<ArchiveBuilder> {
   const { files, commands, env, random } = ports;
   const path = resolve(output);
   const place = dirname(path);
@@ -33,11 +37,11 @@ export async function openWorkshop(ports: ReportPorts, output: string, top: stri
   const directory = `${place}/.${basename(path)}.${Buffer.from(random.bytes(6)).toString('hex')}`;
   const known = new Set<string>();
   let unpacked = 0;
-  await withSpaceCheck(place, makeFolder(`${directory}/${top}`));
+  await withSpaceCheck(place, makeDirectory(`${directory}/${top}`));
 
-  async function makeFolder(wanted: string): Promise<void> {
+  async function makeDirectory(wanted: string): Promise<void> {
     if (known.has(wanted)) return;
-    await files.makeFolder(wanted, 0o700);
+    await files.makeDirectory(wanted, 0o700);
     known.add(wanted);
   }
 
@@ -49,7 +53,7 @@ export async function openWorkshop(ports: ReportPorts, output: string, top: stri
   return {
     async add(name, text) {
       const target = `${directory}/${top}/${name}`;
-      await withSpaceCheck(place, makeFolder(dirname(target)));
+      await withSpaceCheck(place, makeDirectory(dirname(target)));
       await withSpaceCheck(place, files.append(target, Buffer.from(text), { sync: false }));
     },
     async unpack(data) {

@@ -17,7 +17,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { stamp } from '#src/views/times.ts';
 import { VERSION } from '#src/wire/version.ts';
-import { openWorkshop, type Workshop } from './archive.ts';
+import { type ArchiveBuilder, openArchiveBuilder } from './archive.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';
 
 export interface ReportOptions {
@@ -68,7 +68,7 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   const status = options.local === true ? undefined : await client.status().catch(noDaemon);
   const name = `picket-report-${safeName(status?.cluster ?? 'local')}-${fileTime(now)}`;
   const output = options.output ?? `${name}.tar.gz`;
-  const workshop = await openWorkshop(ports, output, name);
+  const workshop = await openArchiveBuilder(ports, output, name);
   const stop = (): void => void workshop.close().finally(() => process.exit(130));
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
@@ -109,7 +109,7 @@ interface Task {
   readonly client: ControlClient;
   readonly span: Span;
   readonly options: ReportOptions;
-  readonly workshop: Workshop;
+  readonly workshop: ArchiveBuilder;
 }
 
 async function gatherAll(task: Task, status: StatusDocument | undefined): Promise<Gathered> {
@@ -148,7 +148,11 @@ async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPa
   return isHere ? gatherHere(ports, client, span, { ...options, node }) : { node, why: data.problem };
 }
 
-async function fill(workshop: Workshop, { cluster, parts, missing }: Gathered, span: Span): Promise<void> {
+async function fill(
+  workshop: ArchiveBuilder,
+  { cluster, parts, missing }: Gathered,
+  span: Span,
+): Promise<void> {
   const placed = parts.map((part, index) => {
     const directory = safeName(part.node);
     const isTaken = parts.slice(0, index).some(({ node }) => safeName(node) === directory);

@@ -39,7 +39,7 @@ export interface Standing {
 }
 
 /** Returns the current configuration, or throws CliError if there is none. */
-export async function standingConfig(client: ControlClient): Promise<Standing> {
+export async function currentConfig(client: ControlClient): Promise<Standing> {
   try {
     const { text } = await client.config.show();
     return { text, config: good(text), client };
@@ -82,7 +82,7 @@ export async function isAgreed(
 }
 
 /** Returns exit code 0 once the text is active or, if picketd is not running, copied to all hosts. */
-export async function putInForce(
+export async function applyConfigText(
   standing: Standing,
   { text }: Pick<EditedText, 'text'>,
   why: string,

@@ -2,7 +2,7 @@
 
 import type { FencePath } from '#src/api/types/commands.ts';
 import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/apps/setup/look.ts';
+import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { listed } from '#src/conditions/words.ts';

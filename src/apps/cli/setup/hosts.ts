@@ -1,7 +1,7 @@
 /** The future cluster nodes, each with a root shell that is local or connected over SSH. */
 
 import type { GivenHost } from '#src/apps/setup/answers.ts';
-import { type HostLook, lookAt } from '#src/apps/setup/look.ts';
+import { type HostInventory, lookAt } from '#src/apps/setup/inventory.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 
 export interface SetupHost {
@@ -10,13 +10,13 @@ export interface SetupHost {
   readonly ips: readonly string[];
   /** Name or address for ssh; undefined for this host. */
   readonly reach: string | undefined;
-  readonly look: HostLook | undefined;
+  readonly look: HostInventory | undefined;
   /** Undefined if the login as root failed. */
   readonly shell: Shell | undefined;
 }
 
 export type Reached =
-  | { readonly look: HostLook; readonly shell: Shell }
+  | { readonly look: HostInventory; readonly shell: Shell }
   /** The error message from ssh. */
   | { readonly why: string };
 

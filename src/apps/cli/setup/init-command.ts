@@ -5,7 +5,7 @@ import { pathRows } from '#src/apps/cli/fence-test-command.ts';
 import { CliError, explain } from '#src/apps/cli/run.ts';
 import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { lookAt } from '#src/apps/setup/look.ts';
+import { lookAt } from '#src/apps/setup/inventory.ts';
 import { listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -18,7 +18,7 @@ import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { type SetupHost, withShells } from './hosts.ts';
 import type { InitOptions } from './options.ts';
-import { firstPlan, has, type Plan, standingPlan } from './plan.ts';
+import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
 /** The time allowed for the cluster to form, which covers initdead and the start of the daemons. */
@@ -90,13 +90,13 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     output(
       `${CLUSTER_FILE} already exists and will not be changed. Missing files will be copied to its nodes.`,
     );
-    return standingPlan(own, [own], open, random);
+    return existingClusterPlan(own, [own], open, random);
   }
   const hosts = await gatherHosts(options, own, ports);
   const source = hosts.find((host) => has(host, CLUSTER_FILE));
   if (source !== undefined) {
     output(`${source.name} already has ${CLUSTER_FILE}, which will be copied to this host.`);
-    return standingPlan(source, hosts, open, random);
+    return existingClusterPlan(source, hosts, open, random);
   }
   const old = hosts.find(({ look }) => look?.hasOldConfig === true);
   if (old !== undefined)

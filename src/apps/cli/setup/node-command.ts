@@ -10,10 +10,10 @@ import { readHostname } from '#src/apps/cli/hostname.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
 import { isProblem, type Problem, readHost } from '#src/apps/setup/answers.ts';
-import { CLUSTER_FILE, filesBeside } from '#src/apps/setup/cluster-files.ts';
+import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
-import { PATH_LINE } from '#src/apps/setup/look.ts';
+import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { listed } from '#src/conditions/words.ts';
@@ -24,7 +24,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, pause, type Shell } from '#src/host/ports.ts';
-import { type ChangeOptions, good, isAgreed, push, type Standing, standingConfig } from './change.ts';
+import { type ChangeOptions, currentConfig, good, isAgreed, push, type Standing } from './change.ts';
 import { joinHost } from './gather.ts';
 import { gatherBmcs } from './gather-bmcs.ts';
 import { reachHost, type SetupHost, withShells } from './hosts.ts';
@@ -74,7 +74,7 @@ export async function nodeAddCommand(
     const secrets = passwordFiles([node]);
     await replaceEverywhere(olds, standing, edited, secrets);
     const [first] = olds;
-    const supportFiles = first === undefined ? [] : await fetchFiles(first.shell, filesBeside(config));
+    const supportFiles = first === undefined ? [] : await fetchFiles(first.shell, supportingFiles(config));
     await place({ name: fresh.name, shell: fresh.shell }, [...supportFiles, ...secrets, fileOf(edited.text)]);
     const output = options.json === true ? (): void => {} : print;
     if (standing.client === undefined) {
@@ -135,7 +135,7 @@ function asRoot(options: ChangeOptions, work: (ports: SetupPorts) => Promise<num
 
 /** Reads this host's file with its secrets. It must match the active version, because it is copied to all hosts. */
 async function trueConfig(client: ControlClient): Promise<Standing> {
-  const standing = await standingConfig(client);
+  const standing = await currentConfig(client);
   if (standing.client === undefined) return standing;
   const { file, digest } = await client.config.show();
   if (file?.digest !== digest)

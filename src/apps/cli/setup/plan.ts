@@ -1,6 +1,6 @@
 /** Plans the files for each host, based on an existing configuration or on a new one. */
 import { agents } from '#src/agents/registry.ts';
-import { CLUSTER_FILE, filesBeside, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
+import { CLUSTER_FILE, KEY_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { fetchFiles, type HostFile } from '#src/apps/setup/place-files.ts';
 import { generateKey } from '#src/config/key-file.ts';
@@ -28,7 +28,7 @@ export function has({ look }: SetupHost, path: string): boolean {
 }
 
 /** Builds the plan from the cluster.xml on `source`. `known` lists the hosts that are already connected. */
-export async function standingPlan(
+export async function existingClusterPlan(
   source: SetupHost,
   known: readonly SetupHost[],
   open: OpenShell,
@@ -47,7 +47,7 @@ export async function standingPlan(
     throw new CliError(
       `this host is not listed in ${CLUSTER_FILE}${source.reach === undefined ? '' : ` on ${source.name}`}`,
     );
-  const wanted = filesBeside(config);
+  const wanted = supportingFiles(config);
   const files = [...(await fetchFiles(shell, wanted))];
   for (const path of wanted) {
     if (files.some((one) => one.path === path)) continue;

@@ -7,7 +7,7 @@ import { guestAddCommand } from '#src/apps/cli/guest-commands.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
-import { PATH_LINE } from '#src/apps/setup/look.ts';
+import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { offersOf } from '#src/apps/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
 import { legacy } from '#src/conditions/legacy.ts';
@@ -21,7 +21,7 @@ import { formatProblem } from '#src/config/report.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { askFor } from './ask.ts';
-import { good, isAgreed, putInForce, type Standing, standingConfig } from './change.ts';
+import { applyConfigText, currentConfig, good, isAgreed, type Standing } from './change.ts';
 import { type OpenShell, withShells } from './hosts.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
@@ -59,7 +59,7 @@ async function add(
   ports: SetupPorts,
 ): Promise<number> {
   const { asker, open } = ports;
-  const standing = await standingConfig(client);
+  const standing = await currentConfig(client);
   const kind = await readKind(given.kind, asker);
   if (given.name === undefined && asker === undefined)
     throw new CliError('a service name is required: picket service add KIND NAME', 2);
@@ -95,7 +95,7 @@ async function add(
     const why = there.busy.length === 0 ? undefined : await takeOver(there);
     if (why !== undefined) throw new CliError(`the change was not applied: ${oneLine(why)}`);
   }
-  return putInForce(standing, edited, `service ${name} was added`, options, ports);
+  return applyConfigText(standing, edited, `service ${name} was added`, options, ports);
 }
 
 /** Gets the device of a DRBD resource from drbdadm. */

@@ -9,7 +9,7 @@ import { nameOf } from '#src/apps/setup/edit-nodes.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import { type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
-import { type ChangeOptions, good, isAgreed, putInForce, standingConfig } from './change.ts';
+import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from './change.ts';
 import { withShells } from './hosts.ts';
 import { createSetupPorts } from './ports.ts';
 
@@ -19,7 +19,7 @@ export async function serviceRemoveCommand(
   name: string,
   options: ChangeOptions,
 ): Promise<number> {
-  const standing = await standingConfig(client);
+  const standing = await currentConfig(client);
   const { services } = standing.config;
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
   const id = ids.find((one) => services.some((service) => (service.instanceOf ?? service.id) === one));
@@ -33,7 +33,7 @@ export async function serviceRemoveCommand(
   }
   return withShells(createSetupPorts(options.json !== true), async (ports) =>
     (await isAgreed(edited, options, ports))
-      ? putInForce(standing, edited, `${id} was removed`, options, ports)
+      ? applyConfigText(standing, edited, `${id} was removed`, options, ports)
       : 0,
   );
 }

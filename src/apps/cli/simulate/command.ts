@@ -11,8 +11,8 @@ import { createFiles } from '#src/host/files.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import {
+  loadSimulatedConfig,
   type Question,
-  readPlayable,
   WrongQuestion,
   whatIf,
   whatIfAnythingFails,
@@ -47,7 +47,7 @@ export async function simulateCommand(given: readonly string[], options: Simulat
 async function answer(given: readonly string[], options: SimulateOptions): Promise<number> {
   const client = createControlClient(socketPath(options.socket));
   const { text, file, events } = await readGiven(given, client);
-  const config = readPlayable({ text, file });
+  const config = loadSimulatedConfig({ text, file });
   const style = { width: width(), palette: palette() };
   if (options.events === true) {
     print(eventsText(config, style));

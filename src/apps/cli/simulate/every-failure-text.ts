@@ -3,11 +3,11 @@
 import type { Advice } from '#src/conditions/advise.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { firstOf } from '#src/conditions/words.ts';
-import { took } from '#src/config/lengths-of-time.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import { type Cell, columns, type Look, type Palette } from '#src/views/columns.ts';
 
-export interface AllPlayed {
+export interface AllFailuresResult {
   readonly cluster: string;
   readonly asToday: boolean;
   readonly failures: readonly FailureOutcome[];
@@ -15,7 +15,7 @@ export interface AllPlayed {
 
 const MOST_NAMES = 2;
 
-export function everyFailureText(result: AllPlayed, style: Look): string {
+export function everyFailureText(result: AllFailuresResult, style: Look): string {
   return [
     style.palette.heading(everyFailureTitle(result)),
     ...columns(everyFailureRows(result, style.palette), style.width, 0),
@@ -24,13 +24,13 @@ export function everyFailureText(result: AllPlayed, style: Look): string {
   ].join('\n');
 }
 
-export function everyFailureTitle({ cluster, asToday }: Omit<AllPlayed, 'failures'>): string {
+export function everyFailureTitle({ cluster, asToday }: Omit<AllFailuresResult, 'failures'>): string {
   return `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}: one failure at a time`;
 }
 
 /** The first row contains the column headings. */
 export function everyFailureRows(
-  { failures }: Pick<AllPlayed, 'failures'>,
+  { failures }: Pick<AllFailuresResult, 'failures'>,
   { dim, bad, good, careful }: Palette,
 ): readonly (readonly Cell[])[] {
   const head = ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'];

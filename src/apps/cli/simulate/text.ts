@@ -1,11 +1,11 @@
 /** The output of `picket simulate`: a timeline, the final state of each service, and required operator actions. */
 
 import { firstOf, times } from '#src/conditions/words.ts';
-import { took } from '#src/config/lengths-of-time.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
-import type { ServiceOutcome, Simulated, StoryLine } from '#src/sim/whatif/result.ts';
+import type { ServiceOutcome, Simulated, TimelineEntry } from '#src/sim/whatif/result.ts';
 import { type Cell, columns, type Look } from '#src/views/columns.ts';
 
 const INDENT = 2;
@@ -55,13 +55,13 @@ export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style:
 }
 
 interface Group {
-  readonly first: StoryLine;
+  readonly first: TimelineEntry;
   readonly services: string[];
   last: Millis;
 }
 
 /** Services that arrive on the same node at about the same time share one row. */
-function timelineRows(story: readonly StoryLine[], { palette }: Look): readonly (readonly Cell[])[] {
+function timelineRows(story: readonly TimelineEntry[], { palette }: Look): readonly (readonly Cell[])[] {
   const groups: Group[] = [];
   // If the services spread over many nodes, those nodes share one row too.
   const targets = new Set(story.flatMap(({ name, node }) => (name === 'service.started' ? [node] : [])));
@@ -94,7 +94,7 @@ function timelineRows(story: readonly StoryLine[], { palette }: Look): readonly 
 }
 
 function togetherText(
-  { name, node, at }: StoryLine,
+  { name, node, at }: TimelineEntry,
   services: readonly string[],
   last: Millis,
   nodes: number,

@@ -9,7 +9,7 @@ import { statusText } from '#src/views/status/text.ts';
 import { timingText } from '#src/views/status/timing.ts';
 import { CliError, explain } from '../run.ts';
 import { palette, print, width } from '../terminal.ts';
-import { withCoordinatorsWaits } from './elsewhere.ts';
+import { withCoordinatorsWaits } from './coordinator-waits.ts';
 import { type Render, watchText } from './watch.ts';
 
 export interface StatusOptions {

@@ -77,7 +77,7 @@ async function start(
   const [files, clock] = [createFiles(), createClock()];
   const directory = socket.replace(/\/[^/]*$/, '');
   const log = `${directory}/web.log`;
-  await files.makeFolder(directory);
+  await files.makeDirectory(directory);
   await files.remove(log);
   const given = Object.entries({ socket: picketd, listen, certificate, key });
   const args = given.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));

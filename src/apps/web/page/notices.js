@@ -25,12 +25,12 @@ export function gone(live) {
     h('strong', null, `No connection to ${node === undefined ? 'picket-web' : `picket-web on ${node}`}.`),
     ' The page will reconnect automatically. ',
     others.length === 0 ? '' : `For the current status, try running picket web on ${others.join(', ')}.`,
-    askTheHost(),
+    startupHint(),
   );
 }
 
 /** Only root can inspect the files and the disk that may prevent picketd from starting. */
-export function askTheHost() {
+export function startupHint() {
   return h(
     'p',
     null,

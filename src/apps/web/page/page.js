@@ -3,7 +3,7 @@ import { h } from './dom.js';
 import { drbdPart, examPart, whatIfPart } from './exam.js';
 import { failoverLine, failoversPart } from './failovers.js';
 import { nodesPart } from './nodes.js';
-import { askTheHost } from './notices.js';
+import { startupHint } from './notices.js';
 import { disksPart, eventsPart, tablePart } from './tables.js';
 import { ordersPart, troublesPart } from './troubles.js';
 import { wordsPart } from './words.js';
@@ -22,7 +22,7 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
           'div',
           { class: 'banner bad', key: 'silent' },
           h('p', null, wordsPart(problem, open.desk)),
-          askTheHost(),
+          startupHint(),
           h(
             'p',
             null,

@@ -1,7 +1,7 @@
 /** Collects the syntax errors in a malformed text, and builds a repaired text that the parser can read. */
 
 /** The maximum number of syntax errors to report. */
-export const MOST_SLIPS = 20_000;
+export const MAX_SYNTAX_ERRORS = 20_000;
 
 export interface Slip {
   /** Index of the character to point at. */
@@ -67,7 +67,7 @@ export function createNotes(
     lineOf,
     count: () => found.length,
     slip(index, message, hint) {
-      if (found.length <= MOST_SLIPS) found.push({ index, message, hint });
+      if (found.length <= MAX_SYNTAX_ERRORS) found.push({ index, message, hint });
     },
     patch: (index, character) => void patches.set(index, character),
     blank(from, to) {

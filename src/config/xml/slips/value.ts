@@ -1,6 +1,6 @@
 /** Syntax errors in an attribute value and its quotes. */
 import type { Notes } from './notes.ts';
-import { hidden, MOST_SLIPS } from './notes.ts';
+import { hidden, MAX_SYNTAX_ERRORS } from './notes.ts';
 import { ODD_QUOTES, oddCharacter } from './odd-characters.ts';
 
 /** Text that may follow the closing quote. */
@@ -127,7 +127,7 @@ function checkValue(notes: Notes, from: number, value: string, name: string): vo
 /** `where` completes the message, for example `in the value of x`. */
 export function checkEntities(notes: Notes, from: number, value: string, where: string): void {
   for (const { index } of value.matchAll(/&/g)) {
-    if (notes.count() > MOST_SLIPS) return;
+    if (notes.count() > MAX_SYNTAX_ERRORS) return;
     KNOWN_ENTITY.lastIndex = index;
     if (KNOWN_ENTITY.test(value)) continue;
     HALF_ENTITY.lastIndex = index;

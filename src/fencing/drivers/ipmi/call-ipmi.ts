@@ -21,17 +21,17 @@ import {
 } from '#src/fencing/drivers/driver.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
-import { type IpmiOrder, ipmitoolCall } from './ipmitool-call.ts';
-import { ATTENTIVE, firstAnswers, type Listening, PATIENT, quick, UNHURRIED } from './listening.ts';
+import { type IpmiCommand, ipmitoolCall } from './ipmitool-call.ts';
 import { suitesFor } from './memory.ts';
 import { noSession, noSuite, refusal, silence, stalled } from './messages.ts';
 import { IPMI_METADATA } from './metadata.ts';
 import { runLan } from './run-lan.ts';
 import { openedBefore, readSession, type Session } from './session.ts';
 import { fitsEnvironment, type IpmiSettings, readSettings } from './settings.ts';
+import { ATTENTIVE, firstResponseTimeout, type Listening, PATIENT, quick, UNHURRIED } from './timeouts.ts';
 
 const RETRY_WINDOW: Millis = 60_000;
-const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>> = {
+const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiCommand>> = {
   off: 'off',
   on: 'on',
   reboot: 'cycle',
@@ -40,7 +40,7 @@ const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiOrder>>
 };
 
 interface Task extends Call {
-  readonly order: IpmiOrder;
+  readonly order: IpmiCommand;
 }
 
 const NO_SHELL = /shell is disabled/i;
@@ -85,7 +85,7 @@ function kindOf({ order }: Task): 'reading' | 'order' {
 }
 
 /** Runs one session with the built-in client, or with ipmitool if the settings or the BMC require it. */
-async function inSession(call: Call, suite: string, listening: Listening, order: IpmiOrder): Promise<Run> {
+async function inSession(call: Call, suite: string, listening: Listening, order: IpmiCommand): Promise<Run> {
   if (usesIpmitool(call)) return runIpmitool(call, suite, listening, order);
   const own = await runLan(call, suite, listening, order);
   if (own.kind !== 'foreign') return own;
@@ -135,7 +135,7 @@ async function throughSuites(
         if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
         else learned.silentAt[kindOf(call)] = startedAt;
         learned.slow = false;
-        return failed('silent', silence(settings, firstAnswers(listening)));
+        return failed('silent', silence(settings, firstResponseTimeout(listening)));
       case 'stalled':
         learned.suite = suite;
         return retryAfterStall(call, suite, startedAt);
@@ -160,7 +160,7 @@ async function throughSuites(
 async function retryAfterStall(call: Task, suite: string, startedAt: Millis): Promise<Answer> {
   const { ports, settings, order, left } = call;
   const gaveUp = (): Answer => failed('timeout', stalled(settings, ports.clock.now() - startedAt));
-  const orders: readonly IpmiOrder[] = order === 'off' || order === 'on' ? ['status', order] : [order];
+  const orders: readonly IpmiCommand[] = order === 'off' || order === 'on' ? ['status', order] : [order];
   if (order === 'cycle') return gaveUp();
   for (const next of orders) {
     if (left() <= 0) return gaveUp();
@@ -183,7 +183,12 @@ function meaning(session: Exclude<Session, { kind: 'hindered' }>): Answer {
 }
 
 /** Runs ipmitool once, within the remainder of the device's timeout. */
-async function runIpmitool(call: Call, suite: string, listening: Listening, order: IpmiOrder): Promise<Run> {
+async function runIpmitool(
+  call: Call,
+  suite: string,
+  listening: Listening,
+  order: IpmiCommand,
+): Promise<Run> {
   const { ports, settings, learned, left, cancel } = call;
   const given = await call.password();
   if (given.kind === 'failed') return given;

@@ -1,8 +1,9 @@
 /** Builds ipmitool calls that use one session each, pass secrets in the environment and avoid needless requests. */
-import type { Listening } from './listening.ts';
-import type { IpmiSettings } from './settings.ts';
 
-export type IpmiOrder = 'status' | 'on' | 'off' | 'cycle';
+import type { IpmiSettings } from './settings.ts';
+import type { Listening } from './timeouts.ts';
+
+export type IpmiCommand = 'status' | 'on' | 'off' | 'cycle';
 
 export interface IpmitoolCall {
   readonly args: readonly string[];
@@ -53,7 +54,7 @@ export function ipmitoolCall(
   password: string,
   suite: string,
   listening: Listening,
-  order: IpmiOrder,
+  order: IpmiCommand,
   thenRead: boolean,
 ): IpmitoolCall {
   const shell = order === 'off' && thenRead;

@@ -17,10 +17,10 @@ import { keeperOf, type Live } from './keeper.ts';
 import { LEVELS, setSessionPrivilege } from './lan/commands.ts';
 import { logIn } from './lan/login.ts';
 import type { NotOpened } from './lan/login-result.ts';
-import { ATTENTIVE, eachAnswer, firstAnswers, quick } from './listening.ts';
 import { suitesFor } from './memory.ts';
 import { explain, noSession, noSuite, silence, unsent } from './messages.ts';
 import { readSettings } from './settings.ts';
+import { ATTENTIVE, firstResponseTimeout, quick, responseTimeout } from './timeouts.ts';
 
 export type Obtained = Live | NotOpened | Failed;
 
@@ -88,10 +88,10 @@ export async function anySession(call: Call, get: typeof obtain = obtain): Promi
   const suites = suitesFor(settings, learned);
   let reason = noSuite(settings, suites);
   for (const suite of suites) {
-    const got = await get(call, suite, eachAnswer(listening));
+    const got = await get(call, suite, responseTimeout(listening));
     if (got.kind === 'live' || got.kind === 'failed') return got;
     if (stop.aborted) return stopped(call, silence);
-    if (got.kind === 'silent') return failed('silent', silence(settings, firstAnswers(listening)));
+    if (got.kind === 'silent') return failed('silent', silence(settings, firstResponseTimeout(listening)));
     if (got.kind === 'no-session') reason = noSession(settings, [suite]);
     else if (got.kind !== 'suite') return failed('refused', whyNot(call, got));
   }

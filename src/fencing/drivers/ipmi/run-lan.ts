@@ -3,7 +3,7 @@
 import { CALLED_OFF, failed } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
-import type { IpmiOrder } from './ipmitool-call.ts';
+import type { IpmiCommand } from './ipmitool-call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import {
   chassisControl,
@@ -13,10 +13,10 @@ import {
 } from './lan/commands.ts';
 import type { NotOpened } from './lan/login-result.ts';
 import type { Response } from './lan/message.ts';
-import { eachAnswer, type Listening } from './listening.ts';
 import { denial, explain, silence, stalled } from './messages.ts';
 import { obtain, stopped, whyNot } from './obtain.ts';
-import type { Hindrance, Session } from './session.ts';
+import type { Session, SessionFailure } from './session.ts';
+import { type Listening, responseTimeout } from './timeouts.ts';
 
 /** The login failed for a reason that may not affect ipmitool. */
 export interface Foreign {
@@ -31,9 +31,9 @@ export async function runLan(
   call: Call,
   suite: string,
   listening: Listening,
-  order: IpmiOrder,
+  order: IpmiCommand,
 ): Promise<Run | Foreign> {
-  const got = await obtain(call, suite, eachAnswer(listening));
+  const got = await obtain(call, suite, responseTimeout(listening));
   if (got.kind === 'failed') return got;
   if (got.kind !== 'live') return call.stop.aborted ? stopped(call, silence) : withoutSession(call, got);
   const { session } = got;
@@ -59,7 +59,7 @@ function withoutSession(call: Call, result: NotOpened): Run | Foreign {
 
 async function read(call: Call, session: BmcSession, listening: Listening): Promise<Run> {
   const response = await session.ask(GET_CHASSIS_STATUS, {
-    within: eachAnswer(listening),
+    within: responseTimeout(listening),
     cancel: call.stop,
   });
   if (response === undefined) return hindered('stalled');
@@ -75,7 +75,7 @@ async function sendCommand(
   call: Call,
   session: BmcSession,
   listening: Listening,
-  order: Exclude<IpmiOrder, 'status'>,
+  order: Exclude<IpmiCommand, 'status'>,
 ): Promise<Run> {
   const power = async (): Promise<boolean | undefined> => {
     const run = await read(call, session, listening);
@@ -100,7 +100,7 @@ function denied({ settings }: Call, command: string, { code }: Response): Run {
   return hindered('denied', message);
 }
 
-function hindered(by: Hindrance, refusal = ''): Run {
+function hindered(by: SessionFailure, refusal = ''): Run {
   return { kind: 'ran', session: { kind: 'hindered', by }, refusal };
 }
 

@@ -2,7 +2,7 @@
  * Parses the output of one ipmitool run. An "off" lets services start elsewhere, so it is only accepted as ipmitool's
  * exact message, without other output and with exit code 0.
  */
-import { type IpmiOrder, OFF, STATUS } from './ipmitool-call.ts';
+import { type IpmiCommand, OFF, STATUS } from './ipmitool-call.ts';
 
 /** The exit code and output of a program. */
 export interface Said {
@@ -12,7 +12,7 @@ export interface Said {
 }
 
 /** Why a call failed. In the first five cases no session was opened, so no command was sent. */
-export type Hindrance =
+export type SessionFailure =
   /** The BMC did not respond. */
   | 'silent'
   /** The BMC does not support this cipher suite. */
@@ -32,17 +32,17 @@ export type Session =
   | { readonly kind: 'power'; readonly on: boolean }
   /** The BMC accepted the command. `on` is the reading that followed in the same session, if there was one. */
   | { readonly kind: 'taken'; readonly on: boolean | undefined }
-  | { readonly kind: 'hindered'; readonly by: Hindrance };
+  | { readonly kind: 'hindered'; readonly by: SessionFailure };
 
 const PROMPT = 'ipmitool> ';
 const POWER = /^Chassis Power is (on|off)$/;
-const TAKEN: Readonly<Record<Exclude<IpmiOrder, 'status'>, string>> = {
+const TAKEN: Readonly<Record<Exclude<IpmiCommand, 'status'>, string>> = {
   off: 'Chassis Power Control: Down/Off',
   on: 'Chassis Power Control: Up/On',
   cycle: 'Chassis Power Control: Cycle',
 };
 
-export function readSession(output: Said, order: IpmiOrder): Session {
+export function readSession(output: Said, order: IpmiCommand): Session {
   const parts = inParts(output.stdout);
   if (order === 'status') {
     const on = output.code === 0 ? power(parts.get('') ?? []) : undefined;
@@ -73,7 +73,7 @@ function power(lines: readonly string[]): boolean | undefined {
  * Messages of ipmitool 1.8.18 and 1.8.19, src/plugins/lanplus/lanplus.c and lan.c; recorded in
  * test/fencing/agents/ipmi.
  */
-const PATTERNS: readonly (readonly [RegExp, Hindrance])[] = [
+const PATTERNS: readonly (readonly [RegExp, SessionFailure])[] = [
   [/^Set Chassis Power Control to .* failed: |^Get Chassis Power Status failed: /m, 'denied'],
   [/^Unable to set Chassis Power Control|^Unable to get Chassis Power Status/m, 'stalled'],
   [
@@ -85,7 +85,7 @@ const PATTERNS: readonly (readonly [RegExp, Hindrance])[] = [
   [/^Get Auth Capabilities (error|command failed)$/m, 'silent'],
 ];
 
-function hindrance({ stderr }: Said): Hindrance {
+function hindrance({ stderr }: Said): SessionFailure {
   return PATTERNS.find(([pattern]) => pattern.test(stderr))?.[1] ?? 'refused';
 }
 

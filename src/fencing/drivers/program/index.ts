@@ -4,7 +4,7 @@
  */
 
 import type { FenceDevice } from '#src/config/model.ts';
-import { withPresentNames } from '#src/fencing/drivers/attributes.ts';
+import { withCurrentNames } from '#src/fencing/drivers/attributes.ts';
 import {
   AGENT_PATH,
   type AgentAction,
@@ -123,7 +123,7 @@ const KEY = /^[A-Za-z_][A-Za-z0-9_.:-]*$/;
  * would inject another line.
  */
 export function agentInput(device: FenceDevice, action: AgentAction, nodeName: string): AgentInput {
-  const attributes = withPresentNames(device.agent, device.attributes);
+  const attributes = withCurrentNames(device.agent, device.attributes);
   const given = Object.entries(attributes).filter(([key]) => !ACTION_NAMES.has(key));
   const node: readonly (readonly [string, string])[] =
     device.attributes['nodename'] === undefined && nodeName !== '' ? [['nodename', nodeName]] : [];

@@ -7,7 +7,7 @@ import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
 import { lockFindings, readGroups } from './lockspaces/group-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
-import { createGuess, listFolders, lookAtPaths, type Sight } from './paths-here.ts';
+import { createGuess, inspectPaths, listDirectories, type Observation } from './paths-here.ts';
 import { unitFindings } from './units-here.ts';
 import type { Finding, Wanted } from './wanted.ts';
 
@@ -18,7 +18,10 @@ const NO_WATCHDOG =
   'create /dev/watchdog with modprobe ipmi_watchdog on a host with a BMC, or else modprobe softdog, and list the module in /etc/modules-load.d';
 
 /** Runs all checks concurrently. A check that times out reports nothing, except for storage. Never rejects. */
-export async function lookForThings(ports: AskPorts, wanted: readonly Wanted[]): Promise<readonly Finding[]> {
+export async function checkHostRequirements(
+  ports: AskPorts,
+  wanted: readonly Wanted[],
+): Promise<readonly Finding[]> {
   const found = await Promise.all([
     pathFindings(ports, wanted),
     unitFindings(ports, wanted),
@@ -65,9 +68,14 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     const path = pathOf(one);
     return path === undefined ? [] : [{ one, path }];
   });
-  const seen = await lookAtPaths(ports, [...wanted.map(({ path }) => path), INTERFACES, GUESTS, '/dev/disk']);
+  const seen = await inspectPaths(ports, [
+    ...wanted.map(({ path }) => path),
+    INTERFACES,
+    GUESTS,
+    '/dev/disk',
+  ]);
   const lacking = wanted.filter(({ path }) => seen.get(path)?.is === 'missing');
-  const directories = await listFolders(
+  const directories = await listDirectories(
     ports,
     lacking.map(({ path }) => directoryOf(path)),
   );
@@ -133,7 +141,7 @@ async function idleOnXen(ports: AskPorts, all: readonly Wanted[]): Promise<reado
 }
 
 /** Reports a path that exists but is unusable. */
-function unfit(wanted: Wanted, path: string, { is }: Sight): readonly Finding[] {
+function unfit(wanted: Wanted, path: string, { is }: Observation): readonly Finding[] {
   const isProgram = wanted.kind === 'program' || wanted.kind === 'agent';
   if (isProgram && is === 'folder') return [{ wanted, message: `${path} is a directory, not a program` }];
   if (isProgram && is !== 'program')
@@ -146,7 +154,7 @@ function unfit(wanted: Wanted, path: string, { is }: Sight): readonly Finding[] 
 function missing(
   wanted: Wanted,
   path: string,
-  { elsewhere }: Sight,
+  { elsewhere }: Observation,
   { names, near }: { readonly names: readonly string[]; readonly near: string | undefined },
 ): readonly Finding[] {
   const guess = near && `did you mean "${path.startsWith('/') ? `${directoryOf(path)}/` : ''}${near}"?`;

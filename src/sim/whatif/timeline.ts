@@ -1,7 +1,7 @@
 /** Builds the timeline by selecting and deduplicating the relevant events from all daemons. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heard } from './cluster.ts';
-import type { StoryLine } from './result.ts';
+import type { TimelineEntry } from './result.ts';
 
 /** The events shown in the timeline. Transitions such as `service.starting` are represented by their results. */
 const SHOWN: ReadonlySet<string> = new Set([
@@ -35,9 +35,9 @@ export function isNews({ event }: Heard): boolean {
 const ONE_EVENT_MS: Millis = 15_000;
 
 /** `began` is the simulated time at which the timeline starts. */
-export function storyOf(heard: readonly Heard[], began: Millis): readonly StoryLine[] {
-  const lines: (StoryLine & { again: number })[] = [];
-  const last = new Map<string, { line: StoryLine & { again: number }; at: Millis }>();
+export function storyOf(heard: readonly Heard[], began: Millis): readonly TimelineEntry[] {
+  const lines: (TimelineEntry & { again: number })[] = [];
+  const last = new Map<string, { line: TimelineEntry & { again: number }; at: Millis }>();
   for (const { at, event } of heard) {
     const { name, node, service, message } = event;
     if (at < began || !SHOWN.has(name)) continue;

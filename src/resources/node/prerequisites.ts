@@ -9,13 +9,13 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
-import type { Groundworks } from './local-types.ts';
+import type { ServicePrerequisites } from './local-types.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 import { createSlots } from './slots.ts';
 
-export interface GroundworkDeps {
+export interface PrerequisiteDeps {
   readonly registry: AgentRegistry;
-  readonly runner: Pick<ResourceRunner, 'restore' | 'takeDown' | 'lookAtGroundwork' | 'watch'>;
+  readonly runner: Pick<ResourceRunner, 'restore' | 'takeDown' | 'checkPrerequisites' | 'watch'>;
   /** Whether the service is migrating. Both nodes use its storage then, so the storage must not be changed. */
   readonly migrates: (service: string) => boolean;
   /** Whether the service is unmanaged, in which case an operator's manual changes are not reverted. */
@@ -27,7 +27,7 @@ export interface GroundworkDeps {
   readonly changed: () => void;
 }
 
-export interface GroundworkKeeper extends Groundworks {
+export interface PrerequisiteKeeper extends ServicePrerequisites {
   /** Applies the services of a new configuration. Unchanged resources keep their state. */
   follow(services: readonly ServiceConfig[]): void;
   /** Returns one warning for each resource that could not be prepared. */
@@ -72,7 +72,7 @@ interface Prerequisite {
   over: boolean;
 }
 
-export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
+export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKeeper {
   const { clock, runner } = deps;
   const all = new Map<string, Prerequisite>();
   const slots = createSlots(() => CONCURRENCY);
@@ -129,7 +129,7 @@ export function createGroundwork(deps: GroundworkDeps): GroundworkKeeper {
     else if (prerequisite.due && clock.now() >= prerequisite.tryAt) await restore(prerequisite);
     const before = JSON.stringify(prerequisite.unready);
     const wasReady = prerequisite.unready.move === undefined;
-    prerequisite.unready = await runner.lookAtGroundwork(service, resource);
+    prerequisite.unready = await runner.checkPrerequisites(service, resource);
     if (prerequisite.takenDown === undefined) prerequisite.mayBeUp = prerequisite.unready.down !== true;
     if (prerequisite.unready.move === undefined) {
       if (!wasReady) prerequisite.readySince = clock.now();

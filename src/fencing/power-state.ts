@@ -8,12 +8,12 @@ import {
   type ListedDevice,
   sameDevice,
 } from '#src/fencing/agents/device-list.ts';
-import { look } from '#src/fencing/attempt.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import type { Liveness } from '#src/fencing/fence-types.ts';
-import { planMethod } from '#src/fencing/plan.ts';
-import { attemptPorts } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import { look } from './attempt.ts';
+import type { Liveness } from './fence-types.ts';
+import { planMethod } from './plan.ts';
+import { attemptPorts } from './readings.ts';
 
 export type Power =
   /** Every device of a method read off twice, a second apart, and all are trusted. `proof` describes this. */

@@ -4,12 +4,12 @@
  */
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 
-export interface DurableFolder {
+export interface DurableDirectory {
   readonly path: string;
   /** Replaces a file and resolves when it is on disk. Rejects with HostError, leaving the old content intact. */
   write(name: string, data: Uint8Array): Promise<void>;
   /** Creates the ballast file if there is space, and resolves with true if it exists. Call it periodically. */
-  layBallast(): Promise<boolean>;
+  createBallast(): Promise<boolean>;
   /** The disk was full, and the ballast file has not been created since. */
   readonly full: boolean;
 }
@@ -26,7 +26,7 @@ function zeros(): Uint8Array {
   return ballastBytes;
 }
 
-export function createDurableFolder(files: Files, path: string, log: Log): DurableFolder {
+export function createDurableDirectory(files: Files, path: string, log: Log): DurableDirectory {
   const ballast = `${path}/${BALLAST}`;
   let laid = false;
   let full = false;
@@ -78,7 +78,7 @@ export function createDurableFolder(files: Files, path: string, log: Log): Durab
         await files.writeDurably(file, data, 0o600);
       }
     },
-    layBallast() {
+    createBallast() {
       const laid = lay();
       laying = laid.catch(() => undefined);
       return laid;

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '#src/host/ports.ts';
 
-export interface Standstill {
+export interface StallGate {
   readonly still: boolean;
   /** Runs `fn` now, or when the stall ends. */
   pass(fn: () => void, what?: 'timer' | 'input'): void;
@@ -19,7 +19,7 @@ export interface Standstill {
 /** Number of small datagrams that the kernel's default buffer (208 KiB) holds. */
 const SOCKET_PACKETS = 256;
 
-export function createStandstill(timeline: Pick<Clock, 'after'>): Standstill {
+export function createStallGate(timeline: Pick<Clock, 'after'>): StallGate {
   let still = false;
   let timers: (() => void)[] = [];
   let inputs: (() => void)[] = [];
@@ -41,7 +41,7 @@ export function createStandstill(timeline: Pick<Clock, 'after'>): Standstill {
     });
   }
 
-  const gate: Standstill = {
+  const gate: StallGate = {
     get still() {
       return still;
     },

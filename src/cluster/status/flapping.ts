@@ -6,9 +6,9 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
-import type { ServiceEntry, Unsteady } from '#src/resources/service-entry.ts';
-import { pausedUntil, unsteadyNow } from '#src/resources/unsteady.ts';
+import type { Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 
 type Named = (id: number) => string;
 
@@ -21,16 +21,16 @@ export function restartsField(
 ): Pick<ServiceStatus, 'restarts' | 'unsteady'> {
   const limited = service !== undefined && service.maxRestarts > 0;
   const restarts = limited ? entry.restarts.length : (entry.unsteady?.total ?? entry.restarts.length);
-  const series = unsteadyNow(entry, now);
+  const series = currentFlapping(entry, now);
   if (series === undefined) return { restarts };
   const { since, count, last, node, why } = series;
   return { restarts, unsteady: { node: nodeName(node), since, count, last, why } };
 }
 
 /** The nodes on which a service keeps failing, and the last error on each of them. */
-export function unsteadyWords(
+export function flappingText(
   { failedOn }: Pick<ServiceEntry, 'failedOn'>,
-  { node, count, why }: Unsteady,
+  { node, count, why }: Flapping,
   nodeName: Named,
   members: readonly number[],
   last = '',
@@ -52,7 +52,7 @@ export function unsteadyWords(
 }
 
 /** The wait of a flapping service. */
-export function unsteadyWait(
+export function flappingWait(
   { id }: ServiceConfig,
   entry: ServiceEntry | undefined,
   {
@@ -61,14 +61,14 @@ export function unsteadyWait(
     now,
   }: { readonly config: ClusterConfig; readonly members: readonly number[]; readonly now: Millis },
 ): readonly Condition[] {
-  const series = entry === undefined ? undefined : unsteadyNow(entry, now);
+  const series = entry === undefined ? undefined : currentFlapping(entry, now);
   if (entry === undefined || series === undefined) return [];
   // An operator has stopped the service, or must clean it up first.
   if (entry.held || entry.state === 'failed' || entry.state === 'disabled') return [];
   const { node, last, since } = series;
   const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
-  const text = unsteadyWords(entry, series, nodeName, members, ` ${seconds} s ago`);
+  const text = flappingText(entry, series, nodeName, members, ` ${seconds} s ago`);
   // A running service has no deadline, because it has also started before each earlier failure.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   // Naming the target keeps the command correct even if the service has already moved there automatically.

@@ -19,7 +19,7 @@ export interface ClockDifference {
 }
 
 /** Returns the peers whose clock differs from this node's. `wall` is the local time. */
-export function clocksApart(peers: readonly PeerView[], wall: Millis): readonly ClockDifference[] {
+export function findClockSkew(peers: readonly PeerView[], wall: Millis): readonly ClockDifference[] {
   return peers.flatMap(({ id, state, heartbeat, silentFor = 0 }) => {
     if (!isHeard(state) || heartbeat?.wall === undefined) return [];
     const ahead = heartbeat.wall + silentFor - wall;
@@ -27,7 +27,7 @@ export function clocksApart(peers: readonly PeerView[], wall: Millis): readonly 
   });
 }
 
-export interface StandstillInput {
+export interface StallInput {
   readonly names: (id: NodeId) => string;
   readonly self: NodeId;
   readonly own: StoodStill | undefined;
@@ -36,14 +36,7 @@ export interface StandstillInput {
   readonly wall: Millis;
 }
 
-export function standstills({
-  names,
-  self,
-  own,
-  peers,
-  deadtime,
-  wall,
-}: StandstillInput): readonly Condition[] {
+export function stallWarnings({ names, self, own, peers, deadtime, wall }: StallInput): readonly Condition[] {
   const all = [{ id: self, stoodStill: own }, ...peers];
   return all
     .toSorted((a, b) => a.id - b.id)

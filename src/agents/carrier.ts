@@ -7,16 +7,16 @@ import type { Files } from '#src/host/ports.ts';
 const NET_DIRECTORY = '/sys/class/net';
 
 /** Returns the reason why the interface has no carrier, or an empty string. Never rejects. */
-export async function lookAtCarrier(
+export async function checkCarrier(
   files: Pick<Files, 'read' | 'list' | 'stat'>,
   name: string,
 ): Promise<string> {
   const own = await carrier(files, name);
-  return own === '' ? lookAtPorts(files, name) : own;
+  return own === '' ? checkBridgePorts(files, name) : own;
 }
 
-/** Like lookAtCarrier, for an interface that reports carrier. A bridge may still have no working uplink. */
-export async function lookAtPorts(
+/** Like checkCarrier, for an interface that reports carrier. A bridge may still have no working uplink. */
+export async function checkBridgePorts(
   files: Pick<Files, 'read' | 'list' | 'stat'>,
   name: string,
 ): Promise<string> {

@@ -11,7 +11,7 @@ import { secretAttributes } from './secrets.ts';
 type Clean = (text: string) => string;
 
 /** `all` redacts the secrets of the whole configuration. A resource's own secrets are always redacted. */
-export function discreetAgents(agents: AgentRegistry, all: Pick<Redactor, 'redact'>): AgentRegistry {
+export function redactingAgents(agents: AgentRegistry, all: Pick<Redactor, 'redact'>): AgentRegistry {
   const secret = secretAttributes(agents);
   const own = new WeakMap<object, Redactor>();
   const cleaner = ({ resource: { attributes } }: Operation): Clean => {

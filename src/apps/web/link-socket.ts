@@ -10,7 +10,7 @@ import type { Link } from '#src/api/web-links.ts';
 import { HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { Access } from './access.ts';
 
-export interface DoorOptions {
+export interface LinkSocketOptions {
   readonly socketPath: string;
   readonly sockets: Pick<SocketFiles, 'publish'> & {
     claim(path: string, program: string): Promise<string>;
@@ -27,7 +27,7 @@ export interface DoorOptions {
 const MAX_VALIDITY: Millis = 366 * 86_400_000;
 
 /** Serves until the program exits. Rejects with HostError if another picket-web is running or the socket fails. */
-export async function openDoor(options: DoorOptions): Promise<void> {
+export async function openLinkSocket(options: LinkSocketOptions): Promise<void> {
   const { socketPath, sockets, log } = options;
   const bound = await sockets.claim(socketPath, 'picket-web');
   const server = createServer((request, response) => {
@@ -51,7 +51,7 @@ export async function openDoor(options: DoorOptions): Promise<void> {
 }
 
 async function answer(
-  { access, url, port, revoked, log }: DoorOptions,
+  { access, url, port, revoked, log }: LinkSocketOptions,
   request: IncomingMessage,
 ): Promise<object> {
   const body = await readBody(request);

@@ -4,7 +4,7 @@
  * parser rejected, and takes linear time.
  */
 import { readComment } from './comment.ts';
-import { createNotes, hidden, MOST_SLIPS, type Notes, type Slips } from './notes.ts';
+import { createNotes, hidden, MAX_SYNTAX_ERRORS, type Notes, type Slips } from './notes.ts';
 import { ODD_BLANKS, ODD_DASHES } from './odd-characters.ts';
 import { readStartTag } from './start-tag.ts';
 import { checkEntities } from './value.ts';
@@ -21,14 +21,14 @@ const CONFLICT = '<<<<<<<';
 const DASHES = new RegExp(`<[ !]*[-${ODD_DASHES}]`, 'y');
 
 /** With `paired`, assumes that all tags are paired after the repairs, so that text between tags is not a broken tag. */
-export function findSlips(text: string, paired: boolean, lineOf: (index: number) => number): Slips {
+export function findSyntaxErrors(text: string, paired: boolean, lineOf: (index: number) => number): Slips {
   const { notes, result } = createNotes(text, lineOf);
   let at: number | undefined = 0;
   while (at !== undefined) {
     const open: number = text.indexOf('<', at);
     readText(notes, at, open === -1 ? text.length : open, paired);
-    if (notes.count() > MOST_SLIPS) notes.giveUp(at);
-    at = open === -1 || notes.count() > MOST_SLIPS ? undefined : readMarkup(notes, open);
+    if (notes.count() > MAX_SYNTAX_ERRORS) notes.giveUp(at);
+    at = open === -1 || notes.count() > MAX_SYNTAX_ERRORS ? undefined : readMarkup(notes, open);
   }
   return result();
 }
@@ -134,7 +134,7 @@ const TAG = new RegExp(`(?<![^\\s>])(/?)([A-Za-z_][\\w:.-]*)(?:\\s+[\\w:.-]+\\s*
 /** The maximum length of a start tag to search for. */
 const LONGEST = 4_000;
 
-/** Checks the text between tags for Unicode spaces and tags that lack their `<`. For `paired`, see findSlips. */
+/** Checks the text between tags for Unicode spaces and tags that lack their `<`. For `paired`, see findSyntaxErrors. */
 function readText(notes: Notes, from: number, to: number, paired: boolean): void {
   const content = notes.text.slice(from, to);
   for (const { index } of content.matchAll(BLANK)) notes.patch(from + index, ' ');

@@ -6,7 +6,7 @@ import type { Agent } from '../agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
 /** Wraps the agent to read the mount state from the kernel. An inconclusive deeper monitor is not a failure. */
-export function bearingStandstill(agent: Agent): Agent {
+export function toleratingBlockedIo(agent: Agent): Agent {
   return {
     ...agent,
     async monitor(operation, depth) {

@@ -8,7 +8,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { firstOf } from '#src/conditions/words.ts';
-import { duration } from '#src/config/lengths-of-time.ts';
+import { duration } from '#src/config/elapsed-time.ts';
 import { columns, type Look } from '../columns.ts';
 import { clockTime, since } from '../times.ts';
 import { redundancy } from './redundancy.ts';
@@ -111,7 +111,7 @@ function conditionProblem({ first, others }: ProblemGroup<Condition>, status: St
         'Next:',
         until <= at ? '' : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
       ],
-      ...waysOut(first).map(({ title: label, text }) => [label, text] as const),
+      ...labeledEndings(first).map(({ title: label, text }) => [label, text] as const),
     ],
     steps: first.steps,
   };
@@ -147,7 +147,7 @@ function inOrder(status: StatusDocument): readonly Condition[] {
 }
 
 /** The ways in which a condition ends, each with its label. */
-export function waysOut({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
+export function labeledEndings({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
   const firstFix = ends.findIndex(({ manual }) => manual === true);
   return ends.map(({ text, steps }, index) => ({
     title: index === firstFix ? 'Fix:' : index === 0 ? 'Until:' : 'Or:',

@@ -19,7 +19,7 @@ interface NotHome {
 
 const AT_HOME: NotHome = { because: [], next: [] };
 
-export function whyNotHome(
+export function whyNotOnPreferredNode(
   service: ServiceConfig,
   entry: ServiceEntry,
   { config, ledger, live }: WhyInput,

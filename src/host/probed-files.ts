@@ -3,8 +3,8 @@
  * network or cluster file system, each direct call would permanently block one of the few threads in this process's I/O
  * pool.
  */
-import { isOwnStorage } from '#src/host/own-storage.ts';
-import { type Commands, type Files, HostError, type Millis } from '#src/host/ports.ts';
+import { isOwnStorage } from './own-storage.ts';
+import { type Commands, type Files, HostError, type Millis } from './ports.ts';
 
 const PROBE_TIMEOUT_MS: Millis = 5_000;
 const ENV = { PATH: '/usr/bin:/bin', LC_ALL: 'C' };
@@ -13,7 +13,7 @@ const ENV = { PATH: '/usr/bin:/bin', LC_ALL: 'C' };
 const PROBES = { stat: '[ -e "$0" ]', read: '[ ! -f "$0" ] || exec head --bytes=1 -- "$0"' } as const;
 
 /** Probes before each read and stat, the only operations that the daemon performs on external storage. */
-export function answeringFiles(
+export function probedFiles(
   files: Files,
   commands: Pick<Commands, 'run'>,
   probeTimeout = PROBE_TIMEOUT_MS,

@@ -1,8 +1,8 @@
 /** Determines the host requirements of a resource from its type. */
 import type { Attributes } from '#src/agents/attributes.ts';
-import { TABLES } from '#src/agents/existing-types.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
-import { idleAttributes } from '#src/agents/vm/attributes.ts';
+import { TABLES } from '#src/agents/rgmanager-types.ts';
+import { unsupportedAttributes } from '#src/agents/vm/attributes.ts';
 import { hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { XEN_URI } from '#src/libvirt/host-uri.ts';
@@ -38,7 +38,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
     ...guest(attributes, name),
     ...(given(attributes, 'status_program') === '0' ? [] : commandIn(attributes, 'status_program')),
     // If the hypervisor is configured explicitly, the configuration check already covers this.
-    ...(hypervisorUri(attributes) === undefined ? idleAttributes(attributes, XEN_URI) : []).map(
+    ...(hypervisorUri(attributes) === undefined ? unsupportedAttributes(attributes, XEN_URI) : []).map(
       ({ name: attribute, why }): ResourceWant => ({
         thing: { kind: 'not-xen', attribute, why },
         attributes: [attribute],

@@ -2,7 +2,7 @@
  * The catalog of metrics. The compiler checks every sample against it, and its help texts appear in `/metrics` and in
  * docs/monitoring.md. Names and labels must not change, because users' dashboards and alerts depend on them.
  */
-import { EVENT_NAMES } from '#src/conditions/events/catalogue.ts';
+import { EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 
 /** The labels of a metric and their possible values. Null means that the values depend on the cluster. */
 type Labels = Readonly<Record<string, readonly string[] | null>>;

@@ -3,7 +3,7 @@
  * the service moves to another node. A series ends once the service has run for a minute.
  */
 import type { Millis } from '#src/host/ports.ts';
-import type { ServiceEntry, Unsteady } from './service-entry.ts';
+import type { Flapping, ServiceEntry } from './service-entry.ts';
 
 /** A service that has run for this long is considered stable. */
 export const STEADY_MS: Millis = 60_000;
@@ -24,7 +24,7 @@ interface RunningFailure {
 export function anotherFailure(
   { unsteady: series, since }: Pick<ServiceEntry, 'unsteady' | 'since'>,
   { node, now, why }: RunningFailure,
-): Unsteady {
+): Flapping {
   const total = (series?.total ?? 0) + 1;
   // If the clock was set back, the run time is unknown, so the series continues.
   const continues = series !== undefined && now - since < STEADY_MS;
@@ -35,7 +35,7 @@ export function anotherFailure(
   return { since: series.since, count, here, total, node, last: now, next, why };
 }
 
-export function deservesAnotherNode({ here }: Unsteady): boolean {
+export function shouldRelocate({ here }: Flapping): boolean {
   return here >= TRIES_HERE;
 }
 
@@ -59,10 +59,10 @@ export function returnsTo({ unsteady: series, state, target, failedOn }: Service
 }
 
 /** Returns the current series for display, or undefined if the service is stable or has failed only once. */
-export function unsteadyNow(
+export function currentFlapping(
   { unsteady: series, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
   now: Millis,
-): Unsteady | undefined {
+): Flapping | undefined {
   if (series === undefined || series.count < 2) return undefined;
   // The whole series happened on a node that the service has left since.
   if (owner !== 0 && owner !== series.node && series.count === series.here) return undefined;

@@ -5,7 +5,7 @@ import { type AskPorts, answerOf } from './ask-host.ts';
 import type { ClockFacts, DiskFacts, HostFacts, UnitFacts } from './host-facts.ts';
 import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
 
-export interface LookPorts extends AskPorts {
+export interface InspectPorts extends AskPorts {
   readonly clock: Pick<Clock, 'wall'>;
   readonly files: Pick<Files, 'read' | 'stat'>;
 }
@@ -22,7 +22,7 @@ const TIME_KEEPERS: readonly (readonly [unit: string, fix: readonly string[]])[]
 ];
 
 /** `state` is the persistent state directory. Never rejects. */
-export async function lookAtHost(ports: LookPorts, state: string): Promise<HostFacts> {
+export async function inspectHost(ports: InspectPorts, state: string): Promise<HostFacts> {
   const silent: string[] = [];
   const silentAreas: Area[] = [];
   /** Returns the program's output, or undefined if it fails. A timeout is recorded in `silent`. */
@@ -51,7 +51,7 @@ export async function lookAtHost(ports: LookPorts, state: string): Promise<HostF
 
 type Ask = (subject: string, file: string, ...args: readonly string[]) => Promise<string | undefined>;
 
-async function unitHere({ clock, files }: LookPorts, ask: Ask): Promise<UnitFacts | undefined> {
+async function unitHere({ clock, files }: InspectPorts, ask: Ask): Promise<UnitFacts | undefined> {
   const properties = 'LoadState,ActiveState,UnitFileState,NRestarts,StateChangeTimestampMonotonic';
   const output = propertiesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
   if (output['LoadState'] !== 'loaded') return undefined;
@@ -67,7 +67,7 @@ async function unitHere({ clock, files }: LookPorts, ask: Ask): Promise<UnitFact
   };
 }
 
-async function clockHere(ports: LookPorts, ask: Ask): Promise<ClockFacts | undefined> {
+async function clockHere(ports: InspectPorts, ask: Ask): Promise<ClockFacts | undefined> {
   const output = propertiesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
   if (output['NTPSynchronized'] === undefined) return undefined;
   const states = await unitStates(
@@ -83,7 +83,7 @@ async function clockHere(ports: LookPorts, ask: Ask): Promise<ClockFacts | undef
   };
 }
 
-async function installation({ files }: LookPorts): Promise<readonly string[]> {
+async function installation({ files }: InspectPorts): Promise<readonly string[]> {
   const isDebian = (await files.stat('/usr/bin/apt-get').catch(() => undefined)) !== undefined;
   return [isDebian ? 'apt-get' : 'dnf', 'install', 'chrony'];
 }

@@ -5,7 +5,7 @@ import { canonicalIp } from '#src/config/address.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
 
-export interface HostLook {
+export interface HostInventory {
   /** The output of `uname -n`, which the node name must match. */
   readonly name: string;
   readonly isRoot: boolean;
@@ -53,12 +53,12 @@ true`;
 const PROBE_TIMEOUT_MS: Millis = 60_000;
 
 /** Inspects the shell's host. `login` is extra time in ms for an interactive login. Rejects with HostError. */
-export async function lookAt(shell: Shell, login: Millis = 0): Promise<HostLook> {
-  return parseLook((await shell.run(SCRIPT, PROBE_TIMEOUT_MS + login)).stdout);
+export async function lookAt(shell: Shell, login: Millis = 0): Promise<HostInventory> {
+  return parseHostInventory((await shell.run(SCRIPT, PROBE_TIMEOUT_MS + login)).stdout);
 }
 
 /** Never throws. Values that the host did not report are empty. */
-export function parseLook(text: string): HostLook {
+export function parseHostInventory(text: string): HostInventory {
   const parts = new Map<string, string>();
   for (const piece of text.split(/^== /m).slice(1)) {
     const [name = ''] = piece.split('\n', 1);

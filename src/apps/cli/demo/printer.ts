@@ -5,7 +5,7 @@ import type { Act } from './explanations.ts';
 import { narrator } from './narration.ts';
 import type { Seen } from './observer.ts';
 
-export interface Storyteller {
+export interface DemoPrinter {
   hear(seen: Seen): void;
   /** Adds an event that no daemon reports. */
   note(name: string, at: Millis, message: string): void;
@@ -34,7 +34,7 @@ const HOLD_MS: Millis = 200;
 /** Prose is wrapped at this width for readability. */
 const LONGEST_LINE = 100;
 
-export function storyteller({ clock, print, paint, width, nodes }: Stage): Storyteller {
+export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage): DemoPrinter {
   const lines = narrator(paint, nodes, width);
   let timer: Cancel | undefined;
 

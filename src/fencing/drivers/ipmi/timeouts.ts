@@ -19,11 +19,11 @@ export function quick({ patience }: IpmiSettings): Listening {
   return { seconds: patience / 1_000, tries: 1 };
 }
 
-export function eachAnswer({ seconds, tries }: Listening): Millis {
+export function responseTimeout({ seconds, tries }: Listening): Millis {
   return 1_000 * (tries * seconds + (tries * (tries - 1)) / 2);
 }
 
 /** The timeout for the first response covers two requests. The second is for BMCs without IPMI 2.0. */
-export function firstAnswers(listening: Listening): Millis {
-  return 2 * eachAnswer(listening);
+export function firstResponseTimeout(listening: Listening): Millis {
+  return 2 * responseTimeout(listening);
 }

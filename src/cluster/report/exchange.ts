@@ -13,7 +13,7 @@ import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts'
 import type { Membership } from '#src/membership/membership.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 
-export interface ReportDeskDeps {
+export interface ReportExchangeDeps {
   /** `gatherReport` is absent if reports are unsupported. */
   readonly node: Pick<NodeDeps, 'self' | 'gatherReport'>;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
@@ -22,7 +22,7 @@ export interface ReportDeskDeps {
   readonly clock: Clock;
 }
 
-export interface ReportDesk extends HandlersOf<'report'> {
+export interface ReportExchange extends HandlersOf<'report'> {
   /** Answers for this host. Never rejects. */
   answer(request: unknown): Promise<ReportAnswer>;
 }
@@ -48,7 +48,7 @@ interface Part {
   fetched: boolean;
 }
 
-export function createReportDesk(deps: ReportDeskDeps): ReportDesk {
+export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
   const { clock, node: here } = deps;
   let numbers = 0;
   let current: Part | undefined;

@@ -12,7 +12,10 @@ import { CliError } from '../run.ts';
 import { createTester } from './ports.ts';
 
 /** Returns undefined unless `error` means that picketd is down, the user is root, and cluster.xml is valid. */
-export async function testAlone(error: unknown, wanted: string): Promise<FenceTestResult | undefined> {
+export async function testWithoutDaemon(
+  error: unknown,
+  wanted: string,
+): Promise<FenceTestResult | undefined> {
   if (!(error instanceof ControlError) || error.kind !== 'no-daemon' || process.getuid?.() !== 0)
     return undefined;
   const files = createFiles();

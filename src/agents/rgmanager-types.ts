@@ -1,6 +1,6 @@
 /** Maps the rgmanager resource types to the agents that implement them. */
 import type { Agent, Operation } from './agent.ts';
-import { isLedByOthers, underLocks } from './lock-manager.ts';
+import { isDlmControldInUse, withLockManager } from './lock-manager.ts';
 import { withLink } from './mapped/address-agent.ts';
 import { IP } from './mapped/addresses.ts';
 import { createMapped } from './mapped/create-mapped.ts';
@@ -12,11 +12,11 @@ import {
   ORALISTENER,
   POSTGRES,
 } from './mapped/databases.ts';
-import { sparingLocks } from './mapped/export-locks.ts';
+import { preservingLocks } from './mapped/export-locks.ts';
 import * as filesystems from './mapped/filesystems.ts';
 import { isGfs2, mountingGfs2 } from './mapped/gfs2.ts';
-import { bearingStandstill } from './mapped/gfs2-standstill.ts';
-import { noticingWithdrawal } from './mapped/gfs2-withdrawal.ts';
+import { toleratingBlockedIo } from './mapped/gfs2-blocked-io.ts';
+import { detectingWithdrawal } from './mapped/gfs2-withdrawal.ts';
 import { withLvmlockd } from './mapped/lvmlockd.ts';
 import type { MappedType } from './mapped/mapped-type.ts';
 import { movingVolumes } from './mapped/moving-volumes.ts';
@@ -53,9 +53,9 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
   const mounted = (table: MappedType, also: AlsoUnmounts): Agent => unmountingOwn(mapped(table), also);
   const shared = (table: MappedType): Agent => {
     const plain = mounted(table, 'none');
-    return noticingWithdrawal(bearingStandstill(underLocks(plain, mountingGfs2(plain))));
+    return detectingWithdrawal(toleratingBlockedIo(withLockManager(plain, mountingGfs2(plain))));
   };
-  const group = (table: MappedType): Agent => underLocks(mapped(table), withLvmlockd(mapped(table)));
+  const group = (table: MappedType): Agent => withLockManager(mapped(table), withLvmlockd(mapped(table)));
   const mountpoint = (attributes: Readonly<Record<string, string>>): string => attributes['mountpoint'] ?? '';
   const clustered = { key: mountpoint, unused: 'not-running', stays: staysClustered } as const;
   const { samba, smb } = createSambaAgents();
@@ -81,7 +81,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
       stays: ({ resource }) => netStaysMounted(resource.attributes),
     }),
     createSharing(createNfsExport(), { key: named, unused: 'not-running' }),
-    createSharing(sparingLocks(mapped(NFSCLIENT)), {
+    createSharing(preservingLocks(mapped(NFSCLIENT)), {
       key: ({ path, target }) => `${path ?? ''} ${target ?? ''}`,
       unused: 'look',
     }),
@@ -95,5 +95,5 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
 /** GFS2 cannot stay mounted on a node that has left the cluster, because no daemon controls its locks there. */
 async function staysClustered(operation: Operation): Promise<boolean> {
   const { attributes } = operation.resource;
-  return staysMounted(attributes) && (!isGfs2(attributes) || (await isLedByOthers(operation)) === true);
+  return staysMounted(attributes) && (!isGfs2(attributes) || (await isDlmControldInUse(operation)) === true);
 }

@@ -10,7 +10,7 @@ import { readHostname } from '../hostname.ts';
 import { CliError, explain } from '../run.ts';
 import { hostHere, keepsVersion } from './host.ts';
 
-export async function findAlone(error: ControlError, now: Millis): Promise<readonly Finding[]> {
+export async function findWithoutDaemon(error: ControlError, now: Millis): Promise<readonly Finding[]> {
   const files = createFiles();
   const [host, checked, isKept] = await Promise.all([
     hostHere(files),

@@ -8,7 +8,7 @@ import { wordsOf } from '#src/views/web/words.ts';
 import type { Desk } from './orders/desk.ts';
 import type { Seen, Watcher } from './watcher.ts';
 
-export interface Audience {
+export interface LiveStreams {
   /** Streams to `response` until either side closes it, or until the time `until` (wall-clock ms). */
   join(response: ServerResponse, until: Millis): void;
   /** Sends the current state without polling picketd. */
@@ -22,7 +22,7 @@ export interface Audience {
 const BACKLOG_LIMIT = 4 * 1024 * 1024;
 const EVENTS_SHOWN = 100;
 
-export function createAudience(watcher: Watcher, desk: Desk, clock: Clock): Audience {
+export function createLiveStreams(watcher: Watcher, desk: Desk, clock: Clock): LiveStreams {
   const open = new Map<ServerResponse, Cancel>();
   let leave: (() => void) | undefined;
   const show = (): void => {
