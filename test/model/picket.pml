@@ -11,7 +11,7 @@
  * | PROPOSE           | membership/proposer.ts propose, proposal-policy.ts; agreement.ts propose and #promise |
  * | PROPOSE_ALONE     | the same with promise and view in one write |
  * | MAY_FORM          | membership/start-up.ts decideStartUp |
- * | ELIGIBLE          | membership/admission.ts hasLeft, proposing.ts objection |
+ * | ELIGIBLE          | membership/admission.ts hasLeft, proposer.ts objection |
  * | BARRED            | cluster/fencing/being-fenced.ts isBeingFenced, node.ts #barred |
  * | ACCEPT            | agreement.ts #accept; cluster/services/order-executor.ts report: queued commands are dropped |
  * | merge             | agreement.ts propose, after the last Accept: the merge and the proposer's own #install |
@@ -28,7 +28,7 @@
  * | START, STOP ...   | cluster/services/controller.ts; coordinator.ts startsBlocked; service-machine.ts |
  * | SETTLE            | cluster/services/controller.ts settleDoubt |
  * | OBEY              | order-executor.ts perform, agreement.ts obeys; resources/node/local-services.ts start |
- * | SHOOT, FENCED     | cluster/fencing/controller.ts, fencing/fencer.ts; a status check first (lookFirst) is FENCED without SHOOT |
+ * | SEND_OFF, FENCED  | cluster/fencing/controller.ts, fencing/fencer.ts; a status check first (lookFirst) is FENCED without SEND_OFF |
  * | CONFIRM           | cluster/fencing/controller.ts confirmDown |
  * | VOUCH, VOUCHED    | cluster/commands/node-commands.ts confirmAtStartUp, seen; its validity in a merge |
  * | forget            | membership/ledger-store.ts load: the file is missing or corrupt |
@@ -135,7 +135,7 @@
 bool power[N]=1, daemon[N]=1;
 byte svc[N];        /* the service: 0 stopped, 1 an agent starts it, 2 running */
 byte inc[N];        /* incarnation */
-byte shot[N];       /* 1 + the sender of a pending power-off command, which may never take effect */
+byte pendingOff[N];       /* 1 + the sender of a pending power-off command, which may never take effect */
 byte cut;           /* links */
 byte crashes, cuts, stops, leaves, vouches;
 #if STARTS<9
@@ -193,7 +193,7 @@ short knew[N];      /* incarnations of those nodes on its own disk at that time 
 short met[N];       /* incarnations of the other nodes that it was receiving at that time */
 #endif
 #if LATE
-bool told[N];       /* the `activate` for its stored view is in transit to this node */
+bool activating[N];       /* the `activate` for its stored view is in transit to this node */
 #endif
 #if N>2 && WITNESS
 bool poor[N];       /* the view that it coordinates was formed without quorum */
@@ -276,16 +276,16 @@ inline view_ends(i1) {
 #endif
 #endif
 #if LATE
-  told[i1]=0;
+  activating[i1]=0;
 #endif
 }
 #if N>2 && VOUCHES>0
-#define words_end(i) confirmed[i]=0; knew[i]=0; met[i]=0
+#define confirmations_end(i) confirmed[i]=0; knew[i]=0; met[i]=0
 #else
-#define words_end(i) confirmed[i]=0
+#define confirmations_end(i) confirmed[i]=0
 #endif
 inline daemon_ends(i2) {
-  view_ends(i2); daemon[i2]=0; joining[i2]=0; leaving[i2]=0; words_end(i2);
+  view_ends(i2); daemon[i2]=0; joining[i2]=0; leaving[i2]=0; confirmations_end(i2);
 #ifndef ANY_INCARNATION
   order[i2]=0;
 #endif
@@ -496,10 +496,10 @@ inline merge_nodes(p3) {
 #endif
 #if BLANKS>0
 #define HAS_VIEW(i) blank[i]=0
-#define words_used(i) skip   /* a confirmation is kept until the daemon exits */
+#define confirmations_used(i) skip   /* a confirmation is kept until the daemon exits */
 #else
 #define HAS_VIEW(i) skip
-#define words_used(i) words_end(i)   /* no longer needed */
+#define confirmations_used(i) confirmations_end(i)   /* no longer needed */
 #endif
 #if N>2 && WITNESS
 #define NOTE_QUORUM(p) poor[p]=!QUORATE(ids)
@@ -533,7 +533,7 @@ inline merge(p) {
   :: else ->
      merge_service(p); merge_nodes(p); INSTALL_KNOWN(p,members[p]); KEEP(p); NOTE_QUORUM(p);
      stands[p]=1; HAS_VIEW(p); fresh[p]=1; stored[p]=BIT(p);
-     if :: ids==BIT(p) || ALONE_DOES -> becomes_active(p); words_used(p) :: else fi
+     if :: ids==BIT(p) || ALONE_DOES -> becomes_active(p); confirmations_used(p) :: else fi
   fi;
   ids=0; runs=0; mays=0; all=0; startUp=0; FORGET_NAMES
 }
@@ -590,14 +590,14 @@ inline merge(p) {
 #endif
 #define INSTALL(p) :: atomic { (p)!=i && INSTALLS(p) && TALK(i,p) && IN(members[p],i) && !HAS(stored[p],i) && promised[i]==promised[p] -> \
   d_step { COPY_RECORDS(p,i); owner[i]=owner[p]; state[i]=state[p]; INSTALL_KNOWN(i,members[p]); KEEP(i); stands[i]=1; HAS_VIEW(i); fresh[i]=1; JOINS(i); \
-    stored[p]=stored[p]|BIT(i); if :: stored[p]==IDS(members[p]) -> becomes_active(p); words_used(p); stored[p]=0; PROMPTLY(p) :: else fi } }
+    stored[p]=stored[p]|BIT(i); if :: stored[p]==IDS(members[p]) -> becomes_active(p); confirmations_used(p); stored[p]=0; PROMPTLY(p) :: else fi } }
 #define COORDINATES(c) (daemon[c] && acts[c] && members[c]!=0)
 /* Member t of the active view that c coordinates. */
 #define FOLLOWS(c,t) (IN(members[c],t) && promised[t]==promised[c] && stands[t])
 #define CAN_TELL(c) ((c)!=i && COORDINATES(c) && TALK(i,c) && FOLLOWS(c,i) && fresh[i] && !acts[i])
 #if LATE
-#define ACTIVATE(c) :: atomic { CAN_TELL(c) && !told[i] -> told[i]=1 }
-#define HEAR :: atomic { told[i] -> d_step { told[i]=0; if :: fresh[i] && !acts[i] -> becomes_active(i) :: else fi } }
+#define ACTIVATE(c) :: atomic { CAN_TELL(c) && !activating[i] -> activating[i]=1 }
+#define HEAR :: atomic { activating[i] -> d_step { activating[i]=0; if :: fresh[i] && !acts[i] -> becomes_active(i) :: else fi } }
 #else
 #define ACTIVATE(c) :: atomic { CAN_TELL(c) -> d_step { becomes_active(i) } }
 #define HEAR
@@ -635,32 +635,32 @@ inline merge(p) {
 #define RELEASE :: atomic { FREE(i) && state[i]==2 && stopDone[i] -> change[i]=RELEASED }
 #define RESTART :: atomic { FREE(i) && state[i]==2 && stopDone[i] -> change[i]=AGAIN }
 #define SETTLE(t) :: atomic { COORDINATES(i) && HAS(doubts[i],t) && OBEYS(i,t) && svc[t]!=2 -> d_step { STOPPED(t); doubts[i]=doubts[i]&~BIT(t) } }
-#define MAY_SHOOT(i,t) (COORDINATES(i) && ENOUGH(i) && LOSES(i,t))
-#define SHOOTS(i,t) (MAY_SHOOT(i,t) && change[i]!=OFF+(t) && power[t])   /* except a node that is already confirmed off */
+#define MAY_SEND_OFF(i,t) (COORDINATES(i) && ENOUGH(i) && LOSES(i,t))
+#define SENDS_OFF(i,t) (MAY_SEND_OFF(i,t) && change[i]!=OFF+(t) && power[t])   /* except a node that is already confirmed off */
 #ifdef DUEL   /* L2: two nodes never fence each other */
-#define NO_DUEL(i,t) assert(shot[i]!=1+(t))
+#define NO_DUEL(i,t) assert(pendingOff[i]!=1+(t))
 #else
 #define NO_DUEL(i,t) skip
 #endif
 #if LATE || defined(SHOT_IS_OFF)
-#define SHOOT(t) :: atomic { SHOOTS(i,t) && !shot[t] -> NO_DUEL(i,t); shot[t]=1+i }
+#define SEND_OFF(t) :: atomic { SENDS_OFF(i,t) && !pendingOff[t] -> NO_DUEL(i,t); pendingOff[t]=1+i }
 #else
-#define SHOOT(t) :: atomic { SHOOTS(i,t) -> d_step { power_ends(t) } }
+#define SEND_OFF(t) :: atomic { SENDS_OFF(i,t) -> d_step { power_ends(t) } }
 #endif
 #if defined(SHOT_IS_OFF)
-#define IS_OFF(i,t) (shot[t])
+#define IS_OFF(i,t) (pendingOff[t])
 #elif defined(NEW_BOOT)
 #define IS_OFF(i,t) (!power[t] || TALK(i,t) && joining[t])   /* a heartbeat from a new boot or daemon is accepted as proof */
 #elif defined(FENCE_UNBOUND)
 #define IS_OFF(i,t) (!power[t] || HAS(wasOff[i],t))
-#define READ_OFF(t) :: atomic { MAY_SHOOT(i,t) && !power[t] && !HAS(wasOff[i],t) -> wasOff[i]=wasOff[i]|BIT(t) }
+#define READ_OFF(t) :: atomic { MAY_SEND_OFF(i,t) && !power[t] && !HAS(wasOff[i],t) -> wasOff[i]=wasOff[i]|BIT(t) }
 #else
 #define IS_OFF(i,t) (!power[t])
 #endif
 #ifndef READ_OFF
 #define READ_OFF(t)
 #endif
-#define FENCED(t) :: atomic { FREE(i) && MAY_SHOOT(i,t) && IS_OFF(i,t) -> change[i]=OFF+t }
+#define FENCED(t) :: atomic { FREE(i) && MAY_SEND_OFF(i,t) && IS_OFF(i,t) -> change[i]=OFF+t }
 #if N>2
 /* An operator verifies that the node is off, and confirms it to a coordinator that may not fence. */
 #if WORDS>0
@@ -752,7 +752,7 @@ proctype node(byte i) {
   EACH(START)
   EACH(STOP_ORDER)
   EACH(SETTLE)
-  EACH(SHOOT)
+  EACH(SEND_OFF)
   EACH(READ_OFF)
   EACH(FENCED)
   EACH(CONFIRM)
@@ -769,7 +769,7 @@ proctype node(byte i) {
 #endif
   OBEY
   :: atomic { svc[i]==1 -> svc[i]=2 }
-  :: atomic { shot[i] && power[i] -> d_step { shot[i]=0; power_ends(i) } }
+  :: atomic { pendingOff[i] && power[i] -> d_step { pendingOff[i]=0; power_ends(i) } }
   :: atomic { CRASHER(i) && power[i] && crashes<CRASHES -> d_step { crashes++; power_ends(i) } }
   :: atomic { CRASHER(i) && daemon[i] && crashes<CRASHES -> d_step { crashes++; daemon_ends(i) } }
   :: atomic { !power[i] && inc[i]<LIVES-1 -> d_step { power[i]=1; daemon_begins(i) } }

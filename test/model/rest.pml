@@ -32,7 +32,7 @@
 
 #define BIT(x) (1<<(x))
 #define MEMBER(j) (1<<((j)*LIVES+inc[j]))
-#define EVERYBODY (MEMBER(0)|MEMBER(1)|MEMBER(2))
+#define ALL_NODES (MEMBER(0)|MEMBER(1)|MEMBER(2))
 #define IN(s,j) (((s)&MEMBER(j))!=0)
 #define EPOCH(k,i) (((k)*N+(i))*LIVES+inc[i])
 #define NUMBER(e) ((e)/(N*LIVES))
@@ -48,7 +48,7 @@ byte view[N];        /* epoch of the view that this incarnation stored; 0: none 
 byte members[N];     /* of that view */
 byte hand[N];        /* members of this node's pending proposal */
 byte accepted[N], installed[N];
-byte untold[N];      /* on the coordinator: the members that have not been sent `activate` */
+byte unnotified[N];      /* on the coordinator: the members that have not been sent `activate` */
 
 /* As heartbeats show it: `joining` until its first view. */
 #define HOLDS(j) (daemon[j] && !joining[j])
@@ -59,19 +59,19 @@ byte untold[N];      /* on the coordinator: the members that have not been sent 
 #define STRANGERS(i) (STRANGER(i,0) || STRANGER(i,1) || STRANGER(i,2))
 #define JOINERS_ONLY (!HOLDS(0) && !HOLDS(1) && !HOLDS(2))
 #define ALL_UP (daemon[0] && daemon[1] && daemon[2])
-#define CONTENT(i) (acts[i] && members[i]==EVERYBODY && !STUCK(i))
+#define CONTENT(i) (acts[i] && members[i]==ALL_NODES && !STUCK(i))
 #define IS_TURN(i) (STRANGERS(i) && !(acts[i] && !COORDINATES(i) && COORDINATOR_HERE(i)) || PROPOSER(view[i])==i \
   || !COORDINATOR_HERE(i) || !acts[i] || STUCK(i))
 /* Only while all nodes are up. Otherwise the running nodes converge on their own view, which is the same problem. */
 #define WANTS(i) (daemon[i] && ALL_UP && !hand[i] && (joining[i] -> JOINERS_ONLY : !CONTENT(i) && IS_TURN(i)))
 
-inline view_ends(i1) { acts[i1]=0; untold[i1]=0 }
+inline view_ends(i1) { acts[i1]=0; unnotified[i1]=0 }
 inline gives_up(i2) { hand[i2]=0; accepted[i2]=0; installed[i2]=0 }
 inline becomes_active(i3) { acts[i3]=1; joining[i3]=0 }
 inline is_lost(i4) { losses++; gives_up(i4) }
 
 #define PROPOSE :: atomic { WANTS(i) && NUMBER(HIGHEST)<EMAX -> \
-  d_step { promised[i]=EPOCH(NUMBER(HIGHEST)+1,i); view_ends(i); hand[i]=EVERYBODY; accepted[i]=BIT(i); installed[i]=0 } }
+  d_step { promised[i]=EPOCH(NUMBER(HIGHEST)+1,i); view_ends(i); hand[i]=ALL_NODES; accepted[i]=BIT(i); installed[i]=0 } }
 #define ASKS(i,j) (daemon[i] && hand[i] && (j)!=(i))
 /* The proposer has since promised a higher epoch. */
 #define OVERTAKEN :: atomic { hand[i] && PROPOSER(promised[i])!=i -> d_step { gives_up(i) } }
@@ -88,12 +88,12 @@ inline is_lost(i4) { losses++; gives_up(i4) }
   if \
   :: d_step { PROPOSER(promised[i])==i && daemon[j] && IN(hand[i],j) && promised[j]==promised[i] -> \
        view[j]=promised[i]; members[j]=hand[i]; installed[i]=installed[i]|BIT(j); \
-       if :: installed[i]==7 -> becomes_active(i); gives_up(i); untold[i]=7&~BIT(i) :: else fi } \
+       if :: installed[i]==7 -> becomes_active(i); gives_up(i); unnotified[i]=7&~BIT(i) :: else fi } \
   :: d_step { !(daemon[j] && IN(hand[i],j) && promised[j]==promised[i]) -> gives_up(i) } \
   :: d_step { losses<LOSSES && daemon[j] && IN(hand[i],j) && promised[j]==promised[i] -> view[j]=promised[i]; members[j]=hand[i]; is_lost(i) } \
   fi }
 #define HEARS(i,j) (daemon[j] && IN(members[i],j) && view[j]==view[i] && promised[j]==view[i])
-#define ACTIVATE(j) :: atomic { daemon[i] && (untold[i]&BIT(j)) -> untold[i]=untold[i]&~BIT(j); \
+#define ACTIVATE(j) :: atomic { daemon[i] && (unnotified[i]&BIT(j)) -> unnotified[i]=unnotified[i]&~BIT(j); \
   if \
   :: d_step { HEARS(i,j) -> becomes_active(j) } \
   :: d_step { losses<LOSSES && HEARS(i,j) -> losses++ } \
@@ -102,9 +102,9 @@ inline is_lost(i4) { losses++; gives_up(i4) }
 #ifdef NO_REMINDER
 #define REMIND(j)
 #elif defined(REMIND_ONLY)   /* and a refusal changes nothing */
-#define REMIND(j) :: atomic { COORDINATES(i) && !untold[i] && (j)!=i && HEARS(i,j) && joining[j] && !acts[j] -> d_step { becomes_active(j) } }
+#define REMIND(j) :: atomic { COORDINATES(i) && !unnotified[i] && (j)!=i && HEARS(i,j) && joining[j] && !acts[j] -> d_step { becomes_active(j) } }
 #else
-#define REMIND(j) :: atomic { COORDINATES(i) && !untold[i] && (j)!=i && daemon[j] && IN(members[i],j) && joining[j] && !acts[j] -> \
+#define REMIND(j) :: atomic { COORDINATES(i) && !unnotified[i] && (j)!=i && daemon[j] && IN(members[i],j) && joining[j] && !acts[j] -> \
   d_step { if :: HEARS(i,j) -> becomes_active(j) :: else -> view_ends(i) fi } }
 #endif
 

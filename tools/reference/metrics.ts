@@ -14,6 +14,6 @@ export function metricTable(): string {
 
 function labelText([label, values]: readonly [string, readonly string[] | null]): string {
   if (values === null) return `\`${label}\``;
-  // The names of events have a page of their own.
+  // Event names are listed on their own page.
   return label === 'event' ? '[`event`](events.md)' : `\`${label}\` (${values.join(', ')})`;
 }
