@@ -1,5 +1,5 @@
 #!/bin/sh
-# The least that a fence agent for a BMC can be: one ipmitool call per action. Parameters on standard input, as fence-agents do.
+# A minimal BMC fence agent with one ipmitool call per action. Like fence-agents, it reads parameters from standard input.
 while IFS='=' read -r key value; do
   case $key in
     action | option) action=$value ;;

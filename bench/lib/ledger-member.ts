@@ -1,10 +1,10 @@
 /**
- * One member of a cluster of two that does nothing but keep a ledger: `ledger-member.ts ID FOLDER SERVICES RUNS`. Run by
- * bench:membership as two processes, so that each has a processor, a session and a disk file of its own, as two hosts have.
+ * A member of a two-node cluster that only maintains a ledger: `ledger-member.ts ID DIRECTORY SERVICES RUNS PORT`.
+ * bench:membership runs two processes, so that each has its own CPU, session and file, as two hosts would.
  *
- * The coordinator changes SERVICES records in one batch, RUNS times, and prints for each run one line of JSON: the time until
- * every member had the batch on its disk, the time of the bare durable write of such a file (as many at once as there are
- * members, because here they share a disk), and the file's size.
+ * The coordinator changes SERVICES records in one batch, RUNS times. For each run it prints a line of JSON with the time
+ * until every member had stored the batch, the time of a plain durable write of the same size, and the file size. The
+ * plain write is done once per member, concurrently, because the members share a disk here.
  */
 import { createClock } from '#src/host/clock.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';

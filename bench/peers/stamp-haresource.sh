@@ -1,5 +1,5 @@
 #!/bin/sh
-# The same for heartbeat's haresources.
+# The equivalent of stamp-ocf.sh for Heartbeat's haresources.
 state=/run/stamp-r0
 case $1 in
   start) [ -e "$state" ] || { echo "$(date +%s%N) $(uname -n) r0" >>"$(cat /run/lab-shared)/starts" && : >"$state"; } ;;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# ocf:picket:Stamp, the simplest OCF resource: its start appends the time, the node and its name to a file that the lab shares.
+# ocf:picket:Stamp, a minimal OCF resource. Its start action appends the time, node and resource name to a shared file.
 state=/run/stamp-$OCF_RESOURCE_INSTANCE
 case $1 in
   start)
