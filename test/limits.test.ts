@@ -1,4 +1,4 @@
-/** docs/limits.md: what is just within a limit is taken, and what is beyond it refused, or cut, as the page says. */
+/** The limits in docs/limits.md: values at a limit are accepted, and values beyond it are rejected or truncated. */
 import { existsSync } from 'node:fs';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -20,7 +20,7 @@ import { SILENT } from '#test/host/silent-log.ts';
 
 const MIB = 1024 * 1024;
 
-test('the longest cluster.xml goes from node to node in one frame, whatever it holds', () => {
+test('the largest cluster.xml fits in one frame, regardless of its content', () => {
   const text = '"'.repeat(LONGEST_CONFIG);
   const message = JSON.stringify({ text, digest: checksum(text) });
   expect(message.length).toBeLessThan(FRAME_LIMIT - MIB);
@@ -30,13 +30,15 @@ function messages(text: string): readonly string[] {
   return parseXml(text, 'f').problems.map(({ message }) => message);
 }
 
-test('cluster.xml: characters, and elements within each other', () => {
+test('cluster.xml: size and nesting depth', () => {
   const long = (length: number): string => `<a x="${'y'.repeat(length - '<a x=""/>'.length)}"/>`;
   expect(messages(long(7 * MIB))).toEqual([]);
-  expect(messages(long(7 * MIB + 1))).toEqual(['the file has 7.01 MiB; a cluster.xml may have 7 MiB']);
-  // Counted as it is sent and stored.
+  expect(messages(long(7 * MIB + 1))).toEqual(['the file is 7.01 MiB; the limit for cluster.xml is 7 MiB']);
+  // The size is counted in bytes, as the file is sent and stored.
   expect(messages(long(7 * MIB - 1).replace('y', '\u00E4'))).toEqual([]);
-  expect(messages(long(7 * MIB).replace('y', '\u00E4'))).toEqual([expect.stringContaining('may have 7 MiB')]);
+  expect(messages(long(7 * MIB).replace('y', '\u00E4'))).toEqual([
+    expect.stringContaining('the limit for cluster.xml is 7 MiB'),
+  ]);
   const deep = (depth: number): string => `${'<a>'.repeat(depth)}${'</a>'.repeat(depth)}`;
   expect(messages(deep(64))).toEqual([]);
   expect(messages(deep(65))).toEqual(['elements are nested more than 64 deep']);
@@ -52,7 +54,7 @@ test('messages of a check: errors first', () => {
   const shown = firstProblems([...all, problem(1_001, 'error')]);
   expect(shown).toHaveLength(1_001);
   expect(shown.filter(({ severity }) => severity === 'error')).toHaveLength(3);
-  expect(shown.at(-1)?.message).toBe('and 1 more of such problems: mend these first');
+  expect(shown.at(-1)?.message).toBe('1 more problem is not shown; fix these first');
 });
 
 test('names', () => {
@@ -75,14 +77,14 @@ function request(body: string): IncomingMessage {
 
 async function post(path: string, body: object): Promise<void> {
   const found = match('POST', path);
-  if (found.kind !== 'route' || found.route.method !== 'POST') throw new Error(`nothing is at ${path}`);
+  if (found.kind !== 'route' || found.route.method !== 'POST') throw new Error(`no route matches ${path}`);
   parseRequest(found.route, found.path, new URLSearchParams(), { ...body });
 }
 
 test('requests: bodies, texts and lists of names', async () => {
   const body = (length: number): string => `{"x":"${'y'.repeat(length - '{"x":""}'.length)}"}`;
   expect(Object.keys(await readBody(request(body(65_536))))).toEqual(['x']);
-  await expect(readBody(request(body(65_537)))).rejects.toThrow('the body may have 65536 bytes');
+  await expect(readBody(request(body(65_537)))).rejects.toThrow('the body exceeds the limit of 65536 bytes');
   expect(textField({ who: 'x'.repeat(256) }, 'who')).toHaveLength(256);
   expect(() => textField({ who: 'x'.repeat(257) }, 'who')).toThrow(
     'who must be a string of 1 to 256 characters',
@@ -94,7 +96,9 @@ test('requests: bodies, texts and lists of names', async () => {
   await expect(post('/v1/guests/look', names(101))).rejects.toThrow('at most 100 names');
   const file = (length: number): object => ({ text: 'x'.repeat(length) });
   await post('/v1/config/diff', file(7 * MIB));
-  await expect(post('/v1/config/diff', file(7 * MIB + 1))).rejects.toThrow('may have 7 MiB');
+  await expect(post('/v1/config/diff', file(7 * MIB + 1))).rejects.toThrow(
+    'the limit for cluster.xml is 7 MiB',
+  );
 });
 
 test('events: in memory, and in their file', async () => {

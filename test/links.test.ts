@@ -1,4 +1,4 @@
-/** Links of all pages lead to files and headings that there are. */
+/** The links on all pages point to existing files and headings. */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -9,7 +9,7 @@ const PAGES = globSync(['*.md', '{docs,examples,bench,test,tools}/**/*.md']).fil
 
 const textOf = (page: string): string => readFileSync(page, 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '');
 
-/** What GitHub makes of a heading. */
+/** The anchor that GitHub generates for a heading. */
 function anchorOf(heading: string): string {
   const shown = heading.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();
   return shown.replaceAll(/[^\p{L}\p{N}_\- ]/gu, '').replaceAll(' ', '-');

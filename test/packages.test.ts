@@ -1,4 +1,4 @@
-/** `npm run package`: what the packages hold, that they are the same each time, and how their versions sort. */
+/** `npm run package`: the content of the packages, their reproducibility, and the order of their versions. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -20,7 +20,7 @@ let folder: string;
 let tree: string;
 let files: readonly string[];
 let packages: readonly string[];
-/** With something small in place of Node.js, which takes a busy machine a minute to pack. */
+/** Replaces Node.js with a small file, because compressing it takes a minute on a busy machine. */
 function layOut(): void {
   layOutTree(tree, RELEASE);
   const node = `${tree}/usr/lib/picket/bin/node`;
@@ -38,7 +38,7 @@ beforeAll(() => {
 }, 5 * MINUTES);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('the tree has what a host needs, where it looks for it', () => {
+test('the tree contains the required files at the expected paths', () => {
   expect(files).toEqual(
     expect.arrayContaining([
       ...['picket', 'picketd', 'clusvcadm', 'clustat', 'fence_node'].map((name) => `usr/bin/${name}`),
@@ -94,7 +94,7 @@ test.skipIf(missing)(
   5 * MINUTES,
 );
 
-test('without dpkg-deb and rpmbuild there is the archive, and a word on how to have the others', () => {
+test('without dpkg-deb and rpmbuild, builds the archive and names the missing tools', () => {
   const bin = `${folder}/bin`;
   mkdirSync(bin);
   for (const program of ['tar', 'gzip', 'sh']) symlinkSync(`/bin/${program}`, `${bin}/${program}`);
@@ -119,7 +119,7 @@ test.skipIf(missing)('versions sort by age: the release, later commits, the next
   }
 });
 
-test('the version is that of package.json, and of the commit behind it', () => {
+test('the version combines package.json and the commit', () => {
   vi.stubEnv('SOURCE_DATE_EPOCH', '1234567890');
   const { version, epoch } = releaseOf(ROOT);
   vi.unstubAllEnvs();

@@ -1,4 +1,4 @@
-/** Debian packages that tests need: installed before they run, where that is possible. */
+/** Installs the Debian packages that tests require, if possible. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, openSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ function installed(name: string): boolean {
   }
 }
 
-/** Nothing is installed without root or on another distribution: the tests that need it then say so. */
+/** Nothing is installed without root or on another distribution. The affected tests then report what is missing. */
 export function installPackages(packages: readonly string[]): void {
   const missing = packages.filter((name) => !installed(name));
   if (missing.length === 0) return;
@@ -35,6 +35,6 @@ export function installPackages(packages: readonly string[]): void {
     execFileSync('apt-get', ['update'], options);
     execFileSync('apt-get', ['install', '-y', '--no-install-recommends', ...missing], options);
   } catch {
-    console.log(`Installing failed: see ${path}. Going on without.`);
+    console.log(`The installation failed (see ${path}). Continuing without these packages.`);
   }
 }

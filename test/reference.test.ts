@@ -1,10 +1,10 @@
-/** References that are made from the sources are up to date, and what users copy from examples/monitoring uses what there is. */
+/** The generated references are up to date, and examples/monitoring uses only existing metrics. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { METRICS } from '#src/api/metrics/catalog.ts';
 import { PAGES, withParts } from '../tools/reference/pages.ts';
 
-/** Labels that Prometheus adds, or its configuration in examples/monitoring. */
+/** Labels that Prometheus or its configuration in examples/monitoring adds. */
 const TARGET = ['instance', 'job', 'cluster'];
 
 it.each(PAGES)('%s is up to date (npm run reference)', (page) => {
@@ -12,7 +12,7 @@ it.each(PAGES)('%s is up to date (npm run reference)', (page) => {
   expect(text).toBe(withParts(page, text));
 });
 
-/** What is wrong with the selectors of metrics in an expression. */
+/** The errors in the metric selectors of an expression. */
 function wrongIn(text: string): readonly string[] {
   return [...text.matchAll(/\bpicket_(\w+)(?:\{([^}]*)\})?/g)].flatMap(
     ([selector, name = '', matchers = '']) => {
@@ -36,7 +36,7 @@ describe('examples/monitoring', () => {
   it.each([
     ['picket.rules.yml', 20],
     ['picket-dashboard.json', 10],
-  ])('%s names metrics, labels and states that there are', (file, least) => {
+  ])('%s uses only existing metrics, labels and states', (file, least) => {
     const text = readFileSync(`examples/monitoring/${file}`, 'utf8').replaceAll('\\"', '"');
     expect(text.match(/\bpicket_\w+/g)?.length).toBeGreaterThanOrEqual(least);
     expect(wrongIn(text)).toEqual([]);
@@ -47,7 +47,7 @@ describe('examples/monitoring', () => {
     ['picket_node_state{service="a"}', 'it has no label service'],
     ['picket_node_state{cluster="c",state=~"lost|gone"}', 'state is never gone'],
     ['picket_events_total{event="node.vanished"}', 'event is never node.vanished'],
-  ])('would not pass with %s', (expression, problem) => {
+  ])('would be rejected with %s', (expression, problem) => {
     expect(wrongIn(expression)).toEqual([expect.stringContaining(problem)]);
   });
 });

@@ -11,10 +11,10 @@ export default class CountReporter implements Reporter {
       count.failed += module.errors().length;
       for (const suite of module.children.allSuites()) count.failed += suite.errors().length;
     }
-    const failed = count.failed + count.pending; // never ran to an end
+    const failed = count.failed + count.pending; // A pending test never finished.
     const line = `${count.passed} passed, ${failed} failed${count.skipped > 0 ? `, ${count.skipped} skipped` : ''}`;
     const lines = [...modules.flatMap(againLines), line, ''];
-    // After every other reporter's last word.
+    // The count must follow the output of all other reporters.
     process.once('exit', () => process.stdout.write(lines.join('\n')));
   }
 }

@@ -14,16 +14,16 @@ import { installPackages } from './packages.ts';
 /** Real BMCs, fence agents and resource agents, and the network tools that the laboratory is built with. */
 const PACKAGES = [
   ...['openipmi', 'ipmitool', 'fence-agents', 'resource-agents'],
-  // What other agents call (gnutls-cli, snmpget, ssh), and what answers them in the tests.
+  // Programs that other agents call (gnutls-cli, snmpget, ssh), and the matching servers.
   ...['gnutls-bin', 'openssl', 'snmp', 'snmpd', 'openssh-client', 'openssh-server'],
   ...['iproute2', 'iputils-ping', 'nftables', 'procps', 'libxml2-utils', 'systemd'],
-  // Hosts with guests. Not libvirt-daemon-system: its services are not for this machine.
+  // Hosts with guests. libvirt-daemon-system is omitted because it would start services on this machine.
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
   // Guests with snapshots, a TPM and UEFI.
   ...['qemu-utils', 'swtpm', 'swtpm-tools', 'ovmf'],
-  // What the resource agents call that are tried for real.
+  // Programs that the real resource agents call.
   ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
-  // Packages are made with these; man pages and completion are tried in them.
+  // Tools for building packages, and for testing man pages and completion.
   ...['rpm', 'groff-base', 'bash-completion', 'fish', 'zsh'],
 ];
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
@@ -49,20 +49,20 @@ interface Result {
 
 const env = {
   ...process.env,
-  // The tests start Node.js some thousand times.
+  // The tests start Node.js thousands of times.
   NODE_COMPILE_CACHE: join(process.cwd(), 'node_modules/.cache/picket'),
-  // Else bash takes Node's pipes for those of a remote shell, and reads the user's .bashrc before each command.
+  // Otherwise bash mistakes Node's pipes for a remote shell, and reads the user's .bashrc before each command.
   SHLVL: '2',
   PATH: `${join(process.cwd(), 'node_modules/.bin')}:${process.env['PATH'] ?? ''}`,
 };
 
-/** Lines of vitest, but for its last count: there is one for all. */
+/** Prints vitest's output without its final count, because one total is printed at the end. */
 function print(text: string): void {
   const lines = text.split(/(?<=\n)/);
   process.stdout.write(lines.filter((line) => !COUNTS.test(line.trimEnd())).join(''));
 }
 
-/** Resolves with the output when the command ended; `show` passes it on line by line, but for the last count. */
+/** Resolves with the output when the command exits. With `show`, the output is also printed line by line. */
 function run([file, ...args]: Step['command'], show: boolean): Promise<Result> {
   return new Promise((resolve) => {
     const child = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -147,7 +147,7 @@ async function runIntegration(): Promise<Counts> {
   return sum([real, countsOf(result)]);
 }
 
-/** More than a busy machine explains. */
+/** A busy machine does not explain more missed deadlines than this. */
 const MOST_AGAIN = 8;
 
 /** Reruns each file that only missed deadlines, alone. In the result, `again` lists the files that were rerun. */

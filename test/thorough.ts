@@ -1,6 +1,6 @@
 /**
- * `npm run test:lab` plays the longest stories of real clusters in full. `npm run test:integration` has minutes for all, and plays a part of
- * each, which is enough to notice that something broke.
+ * `npm run test:lab` runs the longest scenarios on real clusters in full. `npm run test:integration` has only minutes, so
+ * it runs a part of each, which is enough to detect a regression.
  */
 export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 
@@ -18,7 +18,7 @@ export const LAB_STORIES: readonly string[] = [
   'npm-package',
 ];
 
-/** Beginnings of their files' names in test/integration: these need no virtual machines. */
+/** File name prefixes in test/integration. These tests need no virtual machines. */
 export const LONG_STORIES: readonly string[] = [
   'fencing-bmc',
   'fencing-duel',

@@ -9,7 +9,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 /** A path below src -> the paths that it may import, in addition to its own. The longest matching path applies. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
-  'conditions/': ['host/ports.ts', 'config/lengths-of-time.ts'],
+  'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
   'libvirt/': ['host/ports.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
@@ -52,7 +52,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   'sim/': [...CORE, 'agents/', 'api/types/', 'membership/', 'fencing/', 'resources/', 'cluster/'],
   'apps/daemon/': [''],
-  'apps/witness/': ['host/', 'config/', 'wire/', 'membership/witness/'],
+  'apps/witness/': ['host/', 'config/', 'wire/', 'membership/witness/', 'apps/cli/version.ts'],
   'apps/report/': [...BASE, 'agents/agent.ts', 'config/'],
   'apps/setup/': [
     ...BASE,
@@ -103,14 +103,14 @@ const MUST_NOT_IMPORT: readonly (readonly [from: string, to: string])[] = [
   ['resources/rules/', 'resources/node/'],
 ];
 
-/** Beginning of a path below src -> modules of node it may use. `*`: all, and the packages that do I/O. First wins. */
+/** A path prefix below src -> the Node.js modules that it may use. `*` allows all, and `IO_PACKAGES`. The first match applies. */
 const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'host/': ['*'],
   'apps/daemon/': ['*'],
   'apps/witness/': ['*'],
   'apps/web/picket-web.ts': ['*'],
   'apps/web/': ['node:crypto', 'node:http', 'node:https'],
-  // The demonstration plays two hosts; also the file cli/demo.ts.
+  // The demo simulates two hosts. This prefix also matches cli/demo.ts.
   'apps/cli/demo': ['*'],
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
   'api/': ['node:http', 'node:stream'],
@@ -119,15 +119,15 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
 };
 const IO_PACKAGES = ['execa', 'pino'];
 
-/** Only here may code read a clock, arm a timer or roll dice: everybody else is handed the ports. */
+/** Only this code may read clocks, set timers or generate random numbers. All other code receives ports. */
 const WORLDLY = ['host/', 'apps/daemon/'];
-/** Only here may it look at the process it runs in: command lines, and programs of their own. */
+/** Only command-line tools and standalone programs may also access `process`. */
 const PROGRAMS = ['apps/cli/', 'apps/witness/', 'apps/web/picket-web.ts'];
 const CLOCKS = /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b|\bprocess\.hrtime\b|\bnode:perf_hooks\b/;
 const TIMERS =
   /(?<![.\w])(?:globalThis\.)?set(?:Timeout|Interval|Immediate)\(|\bnode:timers\b|\bAbortSignal\.timeout\b/;
 const DICE = /\bMath\.random\b|\bgetRandomValues\b|\brandom(?:Bytes|Int|UUID|Fill|FillSync)\b/;
-// Not `pid`: a ProcessId is often called process.
+// `pid` is excluded because a ProcessId variable is often named `process`.
 const PROCESS =
   /\bprocess\.(?:env|argv|exit|exitCode|kill|on|once|cwd|chdir|platform|get\w+|std\w+|memoryUsage|nextTick)\b/;
 const CHANCE_AND_TIME = anyOf(CLOCKS, TIMERS, DICE);
@@ -150,7 +150,7 @@ const sources: readonly Source[] = readdirSync('src', { recursive: true, encodin
   });
 
 function withoutComments(text: string): string {
-  // Blanks keep the offsets, so that line numbers stay right.
+  // Spaces preserve the offsets, so that line numbers remain correct.
   return text.replaceAll(/\/\*[\s\S]*?\*\/|(?<![:'"`])\/\/.*/g, (comment) =>
     comment.replaceAll(/[^\n]/g, ' '),
   );
@@ -169,7 +169,7 @@ function ownerOf(path: string): string | undefined {
   return matches.sort((a, b) => b.length - a.length)[0];
 }
 
-/** The imported file below src, or undefined for a package or a module of node. */
+/** The imported file below src, or undefined for a package or a Node.js module. */
 function target(source: Source, name: string): string | undefined {
   if (name.startsWith('#src/')) return normalize(name.slice('#src/'.length));
   if (name.startsWith('.')) return normalize(join(dirname(source.path), name));
@@ -180,13 +180,13 @@ function broken(rule: (source: Source) => readonly string[]): readonly string[] 
   return sources.flatMap((source) => rule(source).map((what) => `src/${source.path}: ${what}`));
 }
 
-describe('the house plan', () => {
+describe('the architecture', () => {
   it('covers every file of src', () => {
     expect(sources.length).toBeGreaterThan(0);
     expect(sources.map(({ path }) => path).filter((path) => ownerOf(path) === undefined)).toEqual([]);
   });
 
-  it('lets dependencies point downwards only', () => {
+  it('lets dependencies point downward only', () => {
     const upward = broken((source) => {
       const own = ownerOf(source.path) ?? '';
       const allowed = [own, ...(MAY_IMPORT[own] ?? [])];
@@ -198,7 +198,7 @@ describe('the house plan', () => {
     expect(upward).toEqual([]);
   });
 
-  it('lets dependencies between the folders of src/cluster point one way', () => {
+  it('lets dependencies between the directories of src/cluster point one way', () => {
     const upward = broken((source) => {
       const [top, own = '', file] = source.path.split('/');
       if (top !== 'cluster' || file === undefined) return [];
@@ -220,14 +220,14 @@ describe('the house plan', () => {
     expect(leaks).toEqual([]);
   });
 
-  it('has no files that import each other in a circle, not even for types', () => {
+  it('has no import cycles, not even for types', () => {
     const open = new Map(
       sources.map((source) => [
         source.path,
         new Set(source.imports.flatMap((name) => target(source, name) ?? [])),
       ]),
     );
-    // Files whose imports are all done go first; what is left stands in a circle or above one.
+    // Files without remaining imports are removed first. The rest are part of a cycle or depend on one.
     for (let before = -1; before !== open.size; ) {
       before = open.size;
       for (const [path, imports] of open) if (![...imports].some((one) => open.has(one))) open.delete(path);
@@ -235,7 +235,7 @@ describe('the house plan', () => {
     expect([...open.keys()]).toEqual([]);
   });
 
-  it('lets nothing outside src/host and src/apps/daemon touch the world but through ports', () => {
+  it('restricts code outside src/host and src/apps/daemon to ports for I/O', () => {
     const worldly = broken((source) => {
       const allowed = Object.entries(MAY_USE).find(([prefix]) => source.path.startsWith(prefix))?.[1] ?? [];
       if (allowed.includes('*')) return [];
@@ -246,12 +246,12 @@ describe('the house plan', () => {
     expect(worldly).toEqual([]);
   });
 
-  it('keeps clocks, timers and dice in src/host and src/apps/daemon, and the process to programs', () => {
+  it('confines clocks, timers and randomness to src/host and src/apps/daemon, and `process` to programs', () => {
     const found = broken((source) => {
       if (isBelow(source.path, WORLDLY)) return [];
       const world = isBelow(source.path, PROGRAMS) ? CHANCE_AND_TIME : WORLD;
       const code = withoutComments(source.text);
-      // Virtual time goes on when all promises are done, which only a turn of the event loop shows.
+      // Virtual time advances once all promises have settled, which takes a turn of the event loop to detect.
       const isTurn = (match: RegExpExecArray): boolean =>
         source.path.startsWith('sim/') && match[0] === 'setImmediate(';
       return [...code.matchAll(world)]
@@ -266,20 +266,20 @@ describe('the web page', () => {
   const files = readdirSync('src/apps/web/page').filter((name) => /\.(js|css|html)$/.test(name));
   const texts = files.map((name) => [name, readFileSync(`src/apps/web/page/${name}`, 'utf8')] as const);
 
-  it('shows text as text, and needs nothing from elsewhere', () => {
+  it('never renders text as HTML, and loads no external resources', () => {
     const foreign = /\b(?:inner|outer)HTML\b|insertAdjacentHTML|document\.write|\beval\(|https?:\/\//;
     expect(texts.flatMap(([name, text]) => (foreign.test(text) ? [name] : []))).toEqual([]);
     expect(files).toContain('index.html');
   });
 
-  it('has its clock from the file that begins it', () => {
+  it('accesses the clock only in its entry point', () => {
     const worldly = texts.filter(([, text]) => anyOf(CLOCKS, TIMERS, DICE).test(withoutComments(text)));
     expect(worldly.map(([name]) => name)).toEqual(['main.js']);
   });
 });
 
 describe('every file of src', () => {
-  it('opens by saying what it is for', () => {
+  it('starts with a doc comment', () => {
     expect(
       broken(({ text }) => (/^(#!.*\n)?\/\*\*/.test(text) ? [] : ['no doc comment at the top'])),
     ).toEqual([]);
@@ -312,7 +312,7 @@ describe('every file of src', () => {
     ]);
   });
 
-  it('is finished', () => {
+  it('has no TODO markers', () => {
     expect(broken(({ text }) => text.match(/\b(TODO|FIXME|XXX)\b/g) ?? [])).toEqual([]);
   });
 });

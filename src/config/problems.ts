@@ -56,6 +56,6 @@ export function firstProblems(problems: readonly ConfigProblem[]): readonly Conf
   const last = shown.at(-1);
   if (last === undefined) return shown;
   const { code: _code, steps: _steps, ...place } = last;
-  const message = `${left} more problems are not shown; fix these first`;
+  const message = `${left} more ${left === 1 ? 'problem is' : 'problems are'} not shown; fix these first`;
   return [...shown, { ...place, message, hint: undefined }];
 }

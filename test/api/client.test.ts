@@ -1,4 +1,4 @@
-/** What the command line gets from the control client: answers, results of commands, and errors in words. */
+/** The control client: responses, command results and error messages. */
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -8,14 +8,14 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import { healthy } from './sample-status.ts';
 import { serve, tempFolder } from './serve.ts';
 
-test('status and events arrive as the daemon gave them', async () => {
+test('status and events arrive unchanged', async () => {
   const { client, cluster } = await serve();
   for (const name of ['a', 'b', 'c']) cluster.emit({ at: 1, name, message: `${name} happened` });
   expect(await client.status()).toEqual(healthy());
   expect((await client.events(1)).map((event) => event.name)).toEqual(['b', 'c']);
 });
 
-test('commands reach the cluster with all their parts, names with odd characters included', async () => {
+test('commands reach the cluster with all their fields, including names with special characters', async () => {
   const { client, cluster } = await serve();
   await client.service({ verb: 'relocate', service: 'service:a/b %ü', node: 'node2' });
   await client.service({ verb: 'disable', service: 'vm:x' });
@@ -72,13 +72,13 @@ test('an empty optional text is omitted from the request', async () => {
   expect(await client.drbd.useData(command)).toMatchObject({ code: 'SUCCESS' });
 });
 
-test('a refused reload carries the problems', async () => {
+test('a refused reload includes the problems', async () => {
   const { client, cluster } = await serve();
   cluster.reloadResult = { ok: false, message: '1 error', problems: ['cluster.xml:4:24: error: no'] };
   expect(await client.reload()).toEqual(cluster.reloadResult);
 });
 
-test('a follower gets kept events first, then new ones, each once and in order', async () => {
+test('a follower receives stored events first, then new ones, each once and in order', async () => {
   const { client, cluster } = await serve();
   for (const name of ['one', 'two', 'three']) cluster.emit({ at: 1, name, message: '' });
   const seen: ClusterEvent[] = [];
@@ -96,27 +96,27 @@ test('a follower gets kept events first, then new ones, each once and in order',
   await expect.poll(() => cluster.listeners()).toBe(0);
 });
 
-test('without a daemon the error names the socket and the way out', async () => {
+test('without a daemon, the error includes the socket and the remedy', async () => {
   const path = join(await tempFolder(), 'control.sock');
-  const text = `picketd is not running on this host (no answer at ${path}). Start it: systemctl start picket; if it ends again: journalctl -u picket`;
+  const text = `picketd is not running on this host (cannot connect to ${path}). Start it with systemctl start picket; if it exits again, check journalctl -u picket`;
   await expect(createControlClient(path).status()).rejects.toMatchObject({
     kind: 'no-daemon',
     message: text,
   });
 });
 
-test('a socket that is shut says how to get in', () => {
+test('a permission error explains how to get access', () => {
   const error = asControlError(
     Object.assign(new Error('connect'), { code: 'EACCES' }),
     '/run/picket/control.sock',
   );
   expect(error.kind).toBe('denied');
   expect(error.message).toBe(
-    'permission denied at /run/picket/control.sock: run as root or join group picket',
+    'permission denied for /run/picket/control.sock; run as root or join the group picket',
   );
 });
 
-test('a daemon that dies in the middle, or is none, is told apart', async () => {
+test('a dropped connection is distinguished from a protocol error', async () => {
   const folder = await tempFolder();
   const listen = async (name: string, answer: string | undefined): Promise<string> => {
     const path = join(folder, name);

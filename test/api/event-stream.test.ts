@@ -1,11 +1,11 @@
-/** Event streams keep telling that they live, and let go of readers that don't read. */
+/** Event streams send keepalives, and disconnect clients that stop reading. */
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { KEEPALIVE } from '#src/api/event-stream.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { serve } from './serve.ts';
 
-/** Asks for the events; gives what has come so far. */
+/** Opens an event stream, and returns a function that reports the text received so far. */
 function stream(socketPath: string, headers = ''): () => string {
   const socket = connect(socketPath);
   onTestFinished(() => void socket.destroy());
@@ -17,7 +17,7 @@ function stream(socketPath: string, headers = ''): () => string {
   return () => text;
 }
 
-test('a quiet stream shows every 15 s that both sides are there', async () => {
+test('an idle stream sends a keepalive every 15 s', async () => {
   const clock = handClock();
   const { socketPath } = await serve({ clock });
   const text = stream(socketPath);
@@ -29,7 +29,7 @@ test('a quiet stream shows every 15 s that both sides are there', async () => {
   await expect.poll(() => text().split(': alive').length - 1).toBe(2);
 });
 
-test('a browser that comes back gets what it missed', async () => {
+test('a browser that reconnects receives the events it missed', async () => {
   const { socketPath, cluster } = await serve();
   for (const name of ['one', 'two']) cluster.emit({ at: 1, name, message: '' });
   const text = stream(socketPath, 'last-event-id: 1\r\n');
@@ -38,7 +38,7 @@ test('a browser that comes back gets what it missed', async () => {
   expect(text()).not.toContain('event: one');
 });
 
-test('a reader that does not read is dropped instead of filling the memory', async () => {
+test('a client that stops reading is disconnected, so that memory stays bounded', async () => {
   const { socketPath, cluster, client } = await serve();
   const socket = connect(socketPath);
   onTestFinished(() => void socket.destroy());

@@ -1,4 +1,4 @@
-/** A cluster that lives in memory behind the control API: what it is told is remembered, what it says is set by the test. */
+/** A fake cluster behind the control API. It records commands, and the test sets its responses. */
 import type { ClusterControl, ConfigRestoreCommand } from '#src/api/operations.ts';
 import type {
   CommandResult,
@@ -41,9 +41,9 @@ export type Told =
 export interface MemoryCluster extends ClusterControl {
   readonly told: Told[];
   document: StatusDocument;
-  /** What the next commands come to. */
+  /** Determines the result of the next commands. */
   outcome: (told: Told) => CommandResult | Promise<CommandResult>;
-  /** What DRBD is told; undefined: nothing, for ever. */
+  /** The response to DRBD. If undefined, the request never completes. */
   drbdOutcome: DrbdFencePeerResult['outcome'] | undefined;
   reloadResult: ReloadResult;
   pushResult: ConfigPushResult;
@@ -63,19 +63,19 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     document,
     outcome: () => ({ code: 'SUCCESS', message: '', owner: 'node1' }),
     drbdOutcome: 'frozen',
-    reloadResult: { ok: true, message: 'configuration 10 is in force', problems: [] },
+    reloadResult: { ok: true, message: 'version 10 is active', problems: [] },
     testResult: {
       code: 'INVAL',
       message: 'node1 has no fence method in cluster.xml',
       owner: null,
       paths: [],
     },
-    pushResult: { ok: true, code: 'SUCCESS', message: 'version 10 is in force', problems: [] },
+    pushResult: { ok: true, code: 'SUCCESS', message: 'version 10 is active', problems: [] },
     guestsResult: { nodes: [], guests: [] },
     guestAddResult: {
       ok: true,
       code: 'SUCCESS',
-      message: 'version 10 is in force',
+      message: 'version 10 is active',
       problems: [],
       report: null,
       diff: [],
@@ -131,11 +131,11 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     explain: async (service) =>
       service === 'service:web'
         ? { ...(await cluster.outcome({ kind: 'explain', service })), explanations: [EXPLANATION] }
-        : { code: 'NOSERVICE', message: `there is no ${service}`, owner: null, explanations: [] },
+        : { code: 'NOSERVICE', message: `unknown service ${service}`, owner: null, explanations: [] },
     why: async (name) =>
       name === 'service:web'
         ? { code: 'SUCCESS', message: '', owner: null, answers: [WHY] }
-        : { code: 'NOSERVICE', message: `there is no node or service ${name}`, owner: null, answers: [] },
+        : { code: 'NOSERVICE', message: `unknown node or service ${name}`, owner: null, answers: [] },
     drbd: {
       fencePeer: (command) => {
         cluster.told.push({ kind: 'drbd-fence-peer', ...command });
@@ -144,7 +144,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
           ? new Promise(() => {})
           : Promise.resolve({ outcome, message: 'because' });
       },
-      useData: () => Promise.resolve({ code: 'SUCCESS', message: 'it counts', owner: null }),
+      useData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
       synced: (command) => void cluster.told.push({ kind: 'drbd-synced', ...command }),
     },
     restrict: (command) => act({ kind: 'restrict', ...command }),
@@ -154,7 +154,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     },
     restart: () => {
       cluster.told.push({ kind: 'restart' });
-      return Promise.resolve({ ok: true, message: 'picketd on node1 restarts; what runs goes on' });
+      return Promise.resolve({ ok: true, message: 'picketd on node1 is restarting; services keep running' });
     },
     emit: (event) => {
       const full = { ...event, sequence: kept.length + 1 };
@@ -175,16 +175,16 @@ const WHY: Why = {
   name: 'service:web',
   is: 'is down',
   since: 1_800_000_000_000,
-  because: ['node2, where it ran, is lost', 'node1 takes it as soon as node2 is fenced'],
+  because: ['node2, where it ran, is lost', 'it will start on node1 as soon as node2 is fenced'],
   next: [
     {
-      text: 'when you have made sure that node2 is off, run: picket confirm-down node2',
+      text: 'if you have verified that node2 is powered off, run: picket confirm-down node2',
       steps: [
         { command: ['picket', 'confirm-down', 'node2'], condition: { kind: 'node-is-off', node: 'node2' } },
       ],
     },
   ],
-  known: [{ at: 1_800_000_000_000, text: 'node2 was lost: vanished without leaving' }],
+  known: [{ at: 1_800_000_000_000, text: 'node2 was lost: stopped responding' }],
 };
 
 const EXPLANATION: Explanation = {
@@ -236,12 +236,12 @@ const CHECK: ConfigCheck = {
           column: 5,
           path: '/cluster/rm',
           message: 'script "s": this host has no program /opt/x',
-          hint: 'put it there',
+          hint: 'install it',
         },
       ],
       reason: null,
     },
-    { node: 'node3', problems: null, reason: 'it is no member of the cluster now' },
+    { node: 'node3', problems: null, reason: 'it is not a member of the cluster' },
   ],
 };
 

@@ -59,6 +59,6 @@ test('the coordinator accepts the command names that released daemons forward', 
   );
 });
 
-test('the version is that of package.json', () => {
+test('the version matches package.json', () => {
   expect(VERSION).toBe((JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }).version);
 });

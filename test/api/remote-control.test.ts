@@ -1,4 +1,4 @@
-/** The status in another thread: no answer is older than its question, and a crowd costs the node one answer. */
+/** Status requests from another thread. No response is older than its request, and concurrent requests share one. */
 import { MessageChannel } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ReadControl } from '#src/api/operations.ts';
@@ -23,7 +23,7 @@ function apart(clock = createClock()): Apart {
   return { cluster, leave, remote: remoteControl(channelOf(port2)) };
 }
 
-test('questions and events cross over as they are', async () => {
+test('requests and events cross threads unchanged', async () => {
   const { cluster, remote } = apart();
   cluster.emit({ at: 1, name: 'one', message: 'kept' });
   const heard: string[] = [];
@@ -47,9 +47,9 @@ test('the node refuses an operator command from the other thread', async () => {
   expect(cluster.told).toEqual([]);
 });
 
-test('no answer overtakes an event, and the last events are not lost at the end', async () => {
+test('no response overtakes an event, and the last events are delivered on shutdown', async () => {
   const clock = createClock();
-  // Only what is due at once happens: the events' own timer sends nothing.
+  // Only timers without a delay fire, so the flush timer for events never sends anything.
   const after: typeof clock.after = (delay, work) => (delay > 0 ? () => {} : clock.after(delay, work));
   const { cluster, remote, leave } = apart({ ...clock, after });
   const heard: string[] = [];
@@ -62,20 +62,20 @@ test('no answer overtakes an event, and the last events are not lost at the end'
   await expect.poll(() => heard).toEqual(['one', 'two', 'last']);
 });
 
-test('a crowd that asks the same shares an answer, and none is older than its question', async () => {
+test('identical requests share a response, and no response is older than its request', async () => {
   const { cluster, remote } = apart();
   let built = 0;
   const status = cluster.status;
   cluster.status = () => ({ ...status(), version: String(++built) });
   const first = Promise.all(Array.from({ length: 50 }, async () => remote.status()));
   await expect.poll(() => built).toBe(1);
-  // Asked after the first was put together: it may hold something newer.
+  // This request arrives after the first response was built, so it needs a new one.
   const later = await remote.status();
   expect(new Set((await first).map(({ version }) => version))).toEqual(new Set(['1']));
   expect(later.version).toBe('2');
 });
 
-test('a mistake of the node reaches who asked, and nobody else', async () => {
+test('an internal error affects only the request that caused it', async () => {
   const { cluster, remote } = apart();
   const status = cluster.status;
   cluster.status = () => {
@@ -86,16 +86,18 @@ test('a mistake of the node reaches who asked, and nobody else', async () => {
   expect(await remote.status()).toEqual(healthy());
 });
 
-test('too many different questions at once are refused, and the others go on', async () => {
+test('too many different concurrent requests are refused', async () => {
   const { cluster, remote } = apart();
   cluster.explain = () => new Promise(() => {});
   const refused = Promise.all(
     Array.from({ length: 1_001 }, (_, index) => remote.explain(`service:${index}`)),
   );
-  await expect(refused).rejects.toMatchObject({ problem: { status: 503, detail: /ask again/ } });
+  await expect(refused).rejects.toMatchObject({
+    problem: { status: 503, detail: expect.stringContaining('try again') },
+  });
 });
 
-test('an event stream from afar begins with what was kept, each event once', async () => {
+test('a remote event stream starts with the stored events, each once', async () => {
   const { cluster, remote } = apart();
   const { client } = await serve({ access: 'read', reading: remote });
   for (const name of ['one', 'two']) cluster.emit({ at: 1, name, message: '' });

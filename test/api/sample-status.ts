@@ -1,4 +1,4 @@
-/** Status documents for tests of the API and the commands. Times are fixed; 2026-11-21 02:13:20 UTC is now. */
+/** Status documents for tests of the API and the commands. The current time is fixed at 2026-11-21 02:13:20 UTC. */
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 
 export const NOW = Date.UTC(2026, 10, 21, 2, 13, 20);
@@ -66,7 +66,7 @@ export function healthy(changes: Partial<StatusDocument> = {}): StatusDocument {
 
 const DEVICE_WARNING = 'fence device ipmi_n02 of node2 does not work from node1: wrong password';
 
-/** node2 is lost and its BMC refuses the password. */
+/** node2 is lost and its BMC rejects the password, as a released daemon reports it: as text, without `conditions`. */
 export function wounded(): StatusDocument {
   const silent = { name: 'bcn', address: '10.0.0.2', up: false, silentFor: 12_300, reason: '' };
   return healthy({

@@ -1,4 +1,4 @@
-/** A control server over a real unix socket in a folder of its own, removed when the test ends. */
+/** A control server on a real Unix socket in a temporary directory, which is removed when the test ends. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface Served {
   readonly folder: string;
   readonly socketPath: string;
   readonly server: ControlServer;
-  /** What the server logged as an error of its own. */
+  /** The errors that the server logged. */
   readonly errors: unknown[];
 }
 
@@ -34,7 +34,7 @@ export async function serve(
     access?: 'read' | 'write';
     clock?: Clock;
     cluster?: MemoryCluster;
-    /** In place of the cluster, for who only reads. */
+    /** Replaces the cluster on a read-only socket. */
     reading?: ReadControl;
     at?: string;
   } = {},

@@ -1,4 +1,4 @@
-/** What a client of the control API gets: answers, refusals in words, and no way to hurt anyone else. */
+/** The control API server: responses, error messages, and isolation between clients. */
 import { existsSync, statSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -14,7 +14,7 @@ import { memoryCluster } from './memory-cluster.ts';
 import { healthy } from './sample-status.ts';
 import { parseAnswer, type RawAnswer, serve } from './serve.ts';
 
-/** One exchange in our own bytes, so that nothing between us and the server tidies them up. */
+/** Sends raw bytes, so that no HTTP client normalizes the request. */
 function raw(socketPath: string, text: string): Promise<RawAnswer> {
   return new Promise((resolve, reject) => {
     const socket = connect(socketPath);
@@ -58,15 +58,15 @@ const REFUSALS: readonly (readonly [
   status: number,
   detail: RegExp,
 ])[] = [
-  ['an unknown path', 'GET', '/v1/nothing', '', 404, /nothing is at \/v1\/nothing/],
+  ['an unknown path', 'GET', '/v1/nothing', '', 404, /no route matches \/v1\/nothing/],
   ['an unknown operation', 'POST', '/v1/services/web/explode', '', 404, /enable, disable, stop/],
-  ['an empty name', 'POST', '/v1/nodes//fence', '', 404, /nothing is at/],
+  ['an empty name', 'POST', '/v1/nodes//fence', '', 404, /no route matches/],
   ['the wrong method', 'POST', '/v1/status', '', 405, /takes GET, not POST/],
   ['reading a command', 'GET', '/v1/reload', '', 405, /takes POST, not GET/],
   ['broken JSON', 'POST', '/v1/services/web/enable', '{"node":', 400, /not valid JSON/],
-  ['JSON that is no object', 'POST', '/v1/services/web/enable', '[1]', 400, /must be a JSON object/],
+  ['JSON that is not an object', 'POST', '/v1/services/web/enable', '[1]', 400, /must be a JSON object/],
   [
-    'a misspelt field',
+    'a misspelled field',
     'POST',
     '/v1/services/web/enable',
     '{"nod":"node1"}',
@@ -81,16 +81,23 @@ const REFUSALS: readonly (readonly [
     400,
     /node must be a string/,
   ],
-  ['a node where none belongs', 'POST', '/v1/services/web/disable', '{"node":"node1"}', 400, /takes no node/],
+  [
+    'a node for a command that accepts none',
+    'POST',
+    '/v1/services/web/disable',
+    '{"node":"node1"}',
+    400,
+    /does not accept a node/,
+  ],
   ['an unknown fence action', 'POST', '/v1/nodes/node2/fence', '{"action":"on"}', 400, /off or reboot/],
-  ['a voucher without a name', 'POST', '/v1/nodes/node2/confirm-down', '{}', 400, /who is missing/],
+  ['a confirmation without a user', 'POST', '/v1/nodes/node2/confirm-down', '{}', 400, /who is missing/],
   [
     'a required field that is null',
     'POST',
     '/v1/maintenance',
     '{"on":null}',
     400,
-    /^on is missing: true begins, false ends$/,
+    /^on is missing: true to begin maintenance, false to end it$/,
   ],
   [
     'a count out of range',
@@ -106,7 +113,7 @@ const REFUSALS: readonly (readonly [
     '/v1/config/diff',
     '{"text":""}',
     400,
-    /^text is missing: what stands in cluster.xml$/,
+    /^text is missing: the content of cluster.xml$/,
   ],
   [
     'attributes in an array',
@@ -114,7 +121,7 @@ const REFUSALS: readonly (readonly [
     '/v1/guests/g/add',
     '{"who":"x","attributes":[]}',
     400,
-    /^attributes must be an object of texts$/,
+    /^attributes must be an object with string values$/,
   ],
   [
     'a path field in the body',
@@ -132,13 +139,13 @@ const REFUSALS: readonly (readonly [
     400,
     /^wait must be true or false$/,
   ],
-  ['a broken escape', 'POST', '/v1/services/%E0%A4%A/enable', '', 400, /broken % escape/],
-  ['a number that is none', 'GET', '/v1/events?after=-1', '', 400, /after must be a whole number/],
+  ['a broken escape', 'POST', '/v1/services/%E0%A4%A/enable', '', 400, /invalid % escape/],
+  ['an invalid number', 'GET', '/v1/events?after=-1', '', 400, /after must be a whole number/],
   ['a body that is too long', 'POST', '/v1/reload', 'x'.repeat(BODY_LIMIT + 1), 413, /65536 bytes/],
 ];
 
 test.each(REFUSALS)(
-  '%s is refused with a problem document that says why',
+  '%s is refused with a problem document that gives the reason',
   async (_, method, path, body, status, detail) => {
     const { socketPath, cluster, errors } = await serve();
     const answer = await ask(socketPath, method, path, body);
@@ -157,14 +164,14 @@ test('405 names the methods that are allowed', async () => {
   expect((await ask(socketPath, 'DELETE', '/v1/status')).headers['allow']).toBe('GET');
 });
 
-test('what is not HTTP gets an answer, too', async () => {
+test('a request that is not HTTP gets a response', async () => {
   const { socketPath } = await serve();
   const answer = await raw(socketPath, 'hello?\r\n\r\n');
   expect(answer.status).toBe(400);
   expect(JSON.parse(answer.body).detail).toBe('this is not an HTTP/1.1 request');
 });
 
-test('a mistake of ours is logged, and told without its details', async () => {
+test('an internal error is logged, and reported without its details', async () => {
   const { socketPath, cluster, errors } = await serve();
   cluster.outcome = () => {
     throw new Error('secret inner state');
@@ -175,7 +182,7 @@ test('a mistake of ours is logged, and told without its details', async () => {
   expect(errors).toHaveLength(1);
 });
 
-test('the read-only socket answers questions and refuses commands', async () => {
+test('the read-only socket serves queries and refuses commands', async () => {
   const { socketPath, cluster } = await serve({ access: 'read' });
   expect((await ask(socketPath, 'GET', '/v1/status')).status).toBe(200);
   const answer = await ask(socketPath, 'POST', '/v1/nodes/node2/fence', '{"action":"off"}');
@@ -184,14 +191,14 @@ test('the read-only socket answers questions and refuses commands', async () => 
   expect(cluster.told).toEqual([]);
 });
 
-test('the sockets get their modes: commands for owner and group, reading for everyone', async () => {
+test('the command socket is for its owner and group, and the read-only socket is for everyone', async () => {
   const write = await serve({ access: 'write' });
   const read = await serve({ access: 'read' });
   expect((statSync(write.socketPath).mode & 0o777).toString(8)).toBe('660');
   expect((statSync(read.socketPath).mode & 0o777).toString(8)).toBe('666');
 });
 
-test('an operation goes on when the client that asked for it goes away', async () => {
+test('an operation continues after its client disconnects', async () => {
   const { socketPath, cluster } = await serve();
   let finish: (result: CommandResult) => void = () => {};
   let begun = (): void => {};
@@ -215,7 +222,7 @@ test('an operation goes on when the client that asked for it goes away', async (
   expect(cluster.told).toHaveLength(1);
 });
 
-test('silent clients, and clients that stop in the middle, hold up nobody', async () => {
+test('idle clients and partial requests do not block others', async () => {
   const { socketPath, client } = await serve();
   const idle: Socket[] = [];
   onTestFinished(() => {
@@ -237,7 +244,7 @@ test('silent clients, and clients that stop in the middle, hold up nobody', asyn
   expect((await client.status()).cluster).toBe('an-cluster');
 });
 
-test('when all places are taken, who has been idle for long gives way, and who is being answered does not', async () => {
+test('at the connection limit, the oldest idle connection is closed, but a pending request is not', async () => {
   const { socketPath, client, cluster } = await serve();
   cluster.outcome = () => new Promise(() => {});
   const sockets: Socket[] = [];
@@ -263,7 +270,7 @@ test('when all places are taken, who has been idle for long gives way, and who i
   expect(held.destroyed).toBe(false);
 });
 
-test('followers of events leave places for questions', async () => {
+test('event streams leave connections free for other requests', async () => {
   const { socketPath, client, cluster } = await serve();
   const followers = Array.from({ length: 200 }, () => {
     const socket = connect(socketPath);
@@ -277,14 +284,14 @@ test('followers of events leave places for questions', async () => {
   await expect.poll(() => cluster.listeners()).toBe(192);
   const answer = await ask(socketPath, 'GET', '/v1/events/stream');
   expect(answer.status).toBe(503);
-  expect(answer.body).toContain('192 clients follow the events already');
+  expect(answer.body).toContain('the limit of 192 event streams is reached');
   expect((await client.status()).cluster).toBe('an-cluster');
 });
 
 test('a daemon that starts after a crash replaces the socket that was left behind', async () => {
   const first = await serve();
   const path = join(first.folder, 'stale.sock');
-  // A bound file without anybody behind it.
+  // This creates a socket file without a listener.
   const { createServer } = await import('node:net');
   const crashed = createServer();
   await new Promise<void>((resolve) => crashed.listen(`${path}.old`, resolve));
@@ -304,9 +311,11 @@ test('a daemon that starts after a crash replaces the socket that was left behin
   expect(existsSync(path)).toBe(false);
 });
 
-test('a second daemon on the same socket is told that one runs already', async () => {
+test('a second daemon on the same socket reports that one is already running', async () => {
   const { socketPath, client } = await serve();
-  await expect(claim(socketPath)).rejects.toThrow(`another picketd is running: it answers at ${socketPath}`);
+  await expect(claim(socketPath)).rejects.toThrow(
+    `another picketd is running and listening on ${socketPath}`,
+  );
   expect((await client.status()).cluster).toBe('an-cluster');
 });
 

@@ -1,9 +1,9 @@
-/** Questions at a real terminal: proposals, passwords that nobody sees, several lines at once, Ctrl-C. */
+/** Prompts at a real terminal: defaults, hidden passwords, pasted lines and Ctrl-C. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
 import type { Ran } from './run-cli.ts';
 
-/** Runs lines of TypeScript with `asker` at a terminal where somebody types `typed` as soon as the first question is there. */
+/** Runs TypeScript `lines` with `asker` at a terminal, and enters `typed` when the first prompt appears. */
 function atTerminal(lines: string, typed: string): Promise<Omit<Ran, 'stderr'>> {
   const program = `import { terminalAsker, agrees } from '#src/apps/cli/setup/ask.ts';
     import { run } from '#src/apps/cli/run.ts';
@@ -27,7 +27,7 @@ function atTerminal(lines: string, typed: string): Promise<Omit<Ran, 'stderr'>> 
   });
 }
 
-test('lines that come at once are answers one after the other, and Enter takes the proposal', async () => {
+test('pasted lines answer consecutive prompts, and Enter accepts the default', async () => {
   const lines = `const all = [await asker.ask('One'), await asker.ask('Two', 'second'), await agrees(asker, 'Three', false)];
     console.log(JSON.stringify(all))`;
   const { code, stdout } = await atTerminal(lines, ' first \n\nperhaps\ny\n');
@@ -37,14 +37,14 @@ test('lines that come at once are answers one after the other, and Enter takes t
   expect(code).toBe(0);
 });
 
-test('a password is read, with its blanks, and not shown', async () => {
+test('a password keeps its spaces and is not echoed', async () => {
   const lines = `const secret = await asker.secret('Password'); console.log(secret.length, await asker.ask('Then'))`;
   const { stdout } = await atTerminal(lines, ' s3cret \nseen\n');
   expect(stdout).not.toContain('s3cret');
   expect(stdout).toContain('8 seen');
 });
 
-test.each(['\x03', '\x04'])('%j ends the command, and says that nothing was changed', async (key) => {
+test.each(['\x03', '\x04'])('%j aborts the command and reports that nothing was changed', async (key) => {
   const { code, stdout } = await atTerminal(`await asker.ask('One'); console.log('went on')`, key);
   expect(stdout).toContain('picket: nothing was changed');
   expect(stdout).not.toContain('went on');

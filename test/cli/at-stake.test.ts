@@ -1,4 +1,4 @@
-/** What fence and confirm-down say is at stake. */
+/** The affected services that fence and confirm-down list in their warnings. */
 import { expect, test } from 'vitest';
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { atStake } from '#src/apps/cli/at-stake.ts';
@@ -18,18 +18,18 @@ test.each([
   [[db], 'It owns no services.'],
   [
     [web, db].map((one) => asLastKnown(one, 1)),
-    'What runs there is not known here; last known there: service:web.',
+    'This node cannot determine what is running there. Last known services: service:web.',
   ],
-  [[asLastKnown(db, 1)], 'What runs there is not known here; last known there: nothing.'],
+  [[asLastKnown(db, 1)], 'This node cannot determine what is running there. Last known services: none.'],
   [
     [service('vm', 'n1', { migration: { to: 'n2', by: 'operator', since: 0, percent: null, words: '' } })],
-    'It owns no services. It may also run service:vm.',
+    'It owns no services. It may also be running service:vm.',
   ],
-  [[service('dns', 'n1', { state: 'error' })], 'It owns no services. It may also run service:dns.'],
+  [[service('dns', 'n1', { state: 'error' })], 'It owns no services. It may also be running service:dns.'],
   [
     ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((name) => service(name, 'n2')),
     'It owns service:a, service:b, service:c, service:d, service:e and 2 more.',
   ],
-])('what may run on n2 is named (%#)', (services, words) => {
+])('lists the services that may be running on n2 (%#)', (services, words) => {
   expect(atStake({ services }, 'n2')).toBe(words);
 });

@@ -1,4 +1,4 @@
-/** `picket check` and `picket keygen`: a set-up is made and judged before any daemon runs. */
+/** `picket check` and `picket keygen`, which work without a daemon. */
 import { statSync } from 'node:fs';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ async function fileWith(text: string | Uint8Array): Promise<string> {
   return path;
 }
 
-test('a good file is exit code 0 and one line', async () => {
+test('a valid file prints one line and exits with 0', async () => {
   const path = await fileWith(GOOD);
   expect(await runCli('picket', ['check', path])).toEqual({
     code: 0,
@@ -39,21 +39,23 @@ test('a good file is exit code 0 and one line', async () => {
   });
 });
 
-test('a good file tells what its witness and its ping targets mean', async () => {
+test('check explains the effect of the witness and the ping targets', async () => {
   const witness = GOOD.replace('<clusternodes>', '<witness address="10.0.0.9"/><clusternodes>');
   expect(
     (await runCli('picket', ['check', await fileWith(witness)])).stdout.trimEnd().split('\n').slice(1),
   ).toEqual([
-    'quorum: 2 of 3 votes are needed; the witness 10.0.0.9 port 694 gives 1, so one of two nodes goes on if it has the vote of the witness',
-    'without quorum: services stay as they are after 10s (no_quorum_policy)',
+    "quorum: 2 of 3 votes are required; the witness at 10.0.0.9 port 694 provides 1, so a single node keeps quorum if it has the witness's vote",
+    'without quorum: services are left unchanged after 10s (no_quorum_policy)',
   ]);
   const ping = GOOD.replace('<link name="bcn"/>', '<link name="bcn"/><ping address="10.0.0.254"/>');
   expect(
     (await runCli('picket', ['check', await fileWith(ping)])).stdout.trimEnd().split('\n').slice(1),
-  ).toEqual(["ping: a node that reaches neither 10.0.0.254 nor its peer's fence device does not shoot"]);
+  ).toEqual([
+    "ping: a node that can reach neither 10.0.0.254 nor its peer's fence device does not fence its peer",
+  ]);
 });
 
-test('all that is wrong is shown at once, with its place, and is exit code 1', async () => {
+test('all errors are reported with their locations, and the exit code is 1', async () => {
   const path = await fileWith(
     GOOD.replace('<heartbeat>', '<heartbeat deadtme="5s">').replace('nodeid="2"', 'nodeid="1"'),
   );
@@ -66,7 +68,7 @@ test('all that is wrong is shown at once, with its place, and is exit code 1', a
   expect(stderr.trimEnd().split('\n').at(-1)).toMatch(/2 errors/);
 });
 
-test('a service that would get an address of this very host is a problem, where the host is a node', async () => {
+test('on a node, a service address that belongs to the host is an error', async () => {
   const service =
     '<service name="a"><ip address="10.9.0.1/24"/></service><service name="b"><ip address="10.9.0.5"/>';
   const path = await fileWith(GOOD.replace('<service name="web">', `${service}</service>$&`));
@@ -83,13 +85,13 @@ test('a service that would get an address of this very host is a problem, where 
   expect(await onHost('10.0.0.3')).toMatchObject({ code: 0, stderr: '' });
 });
 
-test("a host's own file must have it; whatever it lacks there is a warning, and nothing is said elsewhere", async () => {
+test('the installed file must list this host, and missing programs are reported only on a node', async () => {
   const folder = await tempFolder();
   const path = '/etc/picket/cluster.xml';
   const lacking = GOOD.replace('/bin/sleep 1000', '/opt/nowhere/run');
   await mkdir(join(folder, 'picket'));
   await writeFile(join(folder, 'picket/cluster.xml'), lacking);
-  // Another host: its own name, and the file where a daemon would read it.
+  // Simulates another host, with its own name and the file at the path that the daemon reads.
   const onHost = (name: string, file: string) => {
     const host = `hostname ${name}; cp -a /etc/. ${folder}; mount --bind ${folder} /etc`;
     return runCli('/usr/bin/unshare', ['-mun', 'sh', '-c', `${host}; exec ${BIN}/picket check ${file}`]);
@@ -97,33 +99,33 @@ test("a host's own file must have it; whatever it lacks there is a warning, and 
   const stranger = await onHost('alpha', path);
   expect(stranger).toMatchObject({ code: 1, stdout: '' });
   expect(stranger.stderr.trimEnd().split('\n')).toEqual([
-    `${path}:3:3: error: this host is called alpha, but the file has only node1, node2: picketd does not start here ` +
-      '(write name="alpha" where this host is meant, and its addresses)',
+    `${path}:3:3: error: picketd cannot start on this host: its name is alpha, but the file lists only node1, node2 ` +
+      `(set name="alpha" and this host's addresses on its node)`,
     `${path}: 1 error`,
   ]);
   const node = await onHost('node1.example.com', path);
   expect(node).toMatchObject({ code: 0, stdout: `${path}: 2 warnings (nodes: 2, services: 1)\n` });
   expect(node.stderr.trimEnd().split('\n')).toEqual([
-    `${path}:10:99: warning: fencedevice "bmc1": this host has no program /etc/picket/pw (put it there, or correct the path)`,
+    `${path}:10:99: warning: fencedevice "bmc1": this host has no program /etc/picket/pw (install it on this host, or correct the path)`,
     `${path}:14:54: warning: process "web": this host has no program /opt/nowhere/run ` +
-      '(put it there, or keep service:web off this host by a restricted failoverdomain)',
+      '(install it on this host, or keep service:web off the host with a restricted failoverdomain)',
   ]);
   expect(await onHost('alpha', await fileWith(lacking))).toMatchObject({ code: 0, stderr: '' });
 });
 
-test('what the fence agents of this host do not understand or lack is a problem, too', async () => {
+test('unsupported and missing attributes of fence agents are reported', async () => {
   const wrong = GOOD.replace('fence_ipmilan" ipaddr="10.1.0.1"', 'fence_ipmilan" lanpls="1"');
   const path = await fileWith(wrong);
   const { code, stdout, stderr } = await runCli('picket', ['check', path]);
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   expect(stderr.trimEnd().split('\n')).toEqual([
-    `${path}:10:5: error: fencedevice "bmc1": fence_ipmilan needs "ip" (or "ipaddr"), which is missing`,
-    `${path}:10:52: warning: fencedevice "bmc1": fence_ipmilan knows no attribute "lanpls" (did you mean "lanplus"?)`,
+    `${path}:10:5: error: fencedevice "bmc1": fence_ipmilan requires the attribute "ip" (or "ipaddr")`,
+    `${path}:10:52: warning: fencedevice "bmc1": fence_ipmilan does not support the attribute "lanpls" (did you mean "lanplus"?)`,
     `${path}: 1 error, 1 warning`,
   ]);
 });
 
-test('--all-nodes: what other hosts lack stands under their names, and no node is a fault of the file', async () => {
+test('--all-nodes lists problems under each node, and an offline node is not an error', async () => {
   const { socketPath } = await serve();
   const path = await fileWith(GOOD);
   const all = await runCli('picket', ['check', '--all-nodes', path], { socket: socketPath });
@@ -131,8 +133,8 @@ test('--all-nodes: what other hosts lack stands under their names, and no node i
     code: 0,
     stdout: `${path}: no problems (nodes: 2, services: 1)\n`,
     stderr:
-      'node2:\n  cluster.xml:9:5: warning: script "s": this host has no program /opt/x (put it there)\n' +
-      'node3: not looked at: it is no member of the cluster now\n',
+      'node2:\n  cluster.xml:9:5: warning: script "s": this host has no program /opt/x (install it)\n' +
+      'node3: not checked: it is not a member of the cluster\n',
   });
   const json = await runCli('picket', ['check', '--all-nodes', '--json', path], { socket: socketPath });
   expect(JSON.parse(json.stdout)).toMatchObject({
@@ -145,7 +147,7 @@ test('--all-nodes: what other hosts lack stands under their names, and no node i
   expect(alone.stderr).toContain('picketd');
 });
 
-test('--json has the same problems for programs', async () => {
+test('--json reports the same problems', async () => {
   const path = await fileWith(GOOD.replace('nodeid="2"', 'nodeid="1"'));
   const { code, stdout } = await runCli('picket', ['check', path, '--json']);
   expect(code).toBe(1);
@@ -154,7 +156,7 @@ test('--json has the same problems for programs', async () => {
   expect(problems[0]).toMatchObject({ severity: 'error', file: path, line: expect.any(Number) });
 });
 
-test('what is no cluster.xml at all is told in words', async () => {
+test('a path that is not a cluster.xml is reported without a stack trace', async () => {
   const folder = await tempFolder();
   for (const path of [folder, join(folder, 'missing.xml'), await fileWith(''), await fileWith('not xml')]) {
     const { code, stdout, stderr } = await runCli('picket', ['check', path]);
@@ -162,11 +164,11 @@ test('what is no cluster.xml at all is told in words', async () => {
     expect(stdout).toBe('');
     expect(stderr).toContain(path);
     expect(stderr).not.toContain('    at ');
-    expect(stderr).not.toContain('a mistake in this program');
+    expect(stderr).not.toContain('internal error');
   }
 });
 
-test('keygen makes a key that only its owner can read, and that is another one each time', async () => {
+test('keygen creates a different key each time, readable only by its owner', async () => {
   const folder = await tempFolder();
   const paths = [join(folder, 'one'), join(folder, 'two')];
   for (const path of paths) {
@@ -181,7 +183,7 @@ test('keygen makes a key that only its owner can read, and that is another one e
   expect(one).not.toBe(two);
 });
 
-test('keygen replaces no key by accident', async () => {
+test('keygen overwrites a key only with --force', async () => {
   const path = join(await tempFolder(), 'authkey');
   await writeFile(path, 'the old one');
   const { code, stderr } = await runCli('picket', ['keygen', path]);
@@ -192,7 +194,7 @@ test('keygen replaces no key by accident', async () => {
   expect(await readFile(path, 'utf8')).not.toContain('the old one');
 });
 
-test('keygen into a folder that is not there says so', async () => {
+test('keygen reports a missing directory', async () => {
   const folder = await tempFolder();
   await mkdir(join(folder, 'sub'));
   const { code, stderr } = await runCli('picket', ['keygen', join(folder, 'nowhere', 'key')]);
@@ -200,7 +202,7 @@ test('keygen into a folder that is not there says so', async () => {
   expect(stderr).toMatch(/^picket: cannot .*\(ENOENT\)\n$/);
 });
 
-test('a password that everybody on the host can read, or that is hidden, is told with the way out', async () => {
+test('a world-readable or masked password is reported with its remedy', async () => {
   const path = await fileWith(GOOD.replace('passwd_script="/etc/picket/pw"', 'passwd="s3cret"'));
   await chmod(path, 0o644);
   const open = await runCli('picket', ['check', path]);
@@ -210,5 +212,5 @@ test('a password that everybody on the host can read, or that is hidden, is told
   await writeFile(path, GOOD.replace('passwd_script="/etc/picket/pw"', 'passwd="***"'));
   const hidden = await runCli('picket', ['check', path]);
   expect(hidden.code).toBe(1);
-  expect(hidden.stderr).toMatch(/:10:\d+: error: .*passwd is hidden \(\*\*\*\).*picket config push/);
+  expect(hidden.stderr).toMatch(/:10:\d+: error: .*passwd is masked \(\*\*\*\).*picket config push/);
 });

@@ -1,4 +1,4 @@
-/** clustat: text and XML to the letter, because scripts and agents read them. */
+/** The exact text and XML of clustat, because scripts and agents parse them. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
@@ -39,7 +39,7 @@ async function clustat(args: readonly string[], status = document()): Promise<Ra
   return await runCli('clustat', args, { socket: socketPath });
 }
 
-test('the text is rgmanager’s, 80 columns wide in a pipe', async () => {
+test('the text matches rgmanager, and is 80 columns wide in a pipe', async () => {
   const { code, stdout, stderr } = await clustat([]);
   expect(stdout.split('\n')).toEqual([
     'Cluster Status for an-cluster @ Sat Nov 21 02:13:20 2026',
@@ -69,7 +69,7 @@ test('-x is the XML that agents parse', async () => {
   expect(code).toBe(0);
 });
 
-test('-l tells more of each service', async () => {
+test('-l shows the details of each service', async () => {
   const { stdout } = await clustat(['-ls', 'web']);
   expect(stdout.split('\n')).toEqual([
     'Service Information',
@@ -86,7 +86,7 @@ test('-l tells more of each service', async () => {
   ]);
 });
 
-test('flag P stands for a service of which something is down', async () => {
+test('flag P marks a partially started service', async () => {
   const partial = [{ resource: 'ip:10.0.0.80', state: 'stopped', why: 'no carrier' }] as const;
   const services = [
     service('service:a', { owner: 'node1.example.com', partial }),
@@ -124,14 +124,14 @@ test.each(EXITS)('clustat %s is exit code %i', async (args, code, last) => {
   if (last !== undefined) expect(ran.stdout.trimEnd().split('\n').at(-1)).toMatch(last);
 });
 
-test('clustat -s of a service that does not exist names the one that may be meant', async () => {
+test('clustat -s suggests a name for an unknown service', async () => {
   expect(await clustat(['-s', 'guest1'])).toMatchObject({
     code: 255,
     stderr: 'clustat: there is no service:guest1 in cluster.xml: did you mean vm:guest1?\n',
   });
 });
 
-test('-x with -s or -m leaves out the other part', async () => {
+test('-x with -s or -m omits the other section', async () => {
   const ofService = (await clustat(['-xs', 'web'])).stdout;
   expect(ofService).not.toMatch(/<cluster |<quorum|<nodes/);
   expect(ofService.match(/<group /g)).toHaveLength(1);
@@ -140,7 +140,7 @@ test('-x with -s or -m leaves out the other part', async () => {
   expect(ofMember.match(/<node /g)).toHaveLength(1);
 });
 
-test('without quorum it says Inquorate, and -Q is exit code 1', async () => {
+test('without quorum it prints Inquorate, and -Q exits with 1', async () => {
   const view = document().view;
   const status = document({ view: view === null ? null : { ...view, quorate: false, mayStart: false } });
   expect((await clustat([], status)).stdout).toContain('Member Status: Inquorate');
@@ -155,7 +155,7 @@ test('while the node joins there is no service table', async () => {
   expect(stdout).not.toContain('Service Name');
 });
 
-test('-i draws again', async () => {
+test('-i refreshes the screen', async () => {
   const { socketPath } = await serve({ cluster: memoryCluster(document()) });
   const { stdout } = await runCli('clustat', ['-i', '1'], {
     socket: socketPath,
@@ -164,7 +164,7 @@ test('-i draws again', async () => {
   expect(stdout).toContain('\x1b[H\x1b[2J');
 });
 
-test('the small questions: -I, -v, -h, and wrong usage', async () => {
+test('handles -I, -v, -h and usage errors', async () => {
   expect(await clustat(['-I'])).toMatchObject({ code: 0, stdout: '0x00000001\n' });
   expect(await clustat(['-v'])).toMatchObject({ code: 0, stdout: 'clustat version 0.1.0\n' });
   expect(await clustat(['-h'])).toMatchObject({ code: 0, stderr: '' });
@@ -176,7 +176,7 @@ test('the small questions: -I, -v, -h, and wrong usage', async () => {
   });
 });
 
-test('without a daemon it says so in the old words and in ours', async () => {
+test("without a daemon it prints rgmanager's error, followed by Picket's", async () => {
   const socket = `${await tempFolder()}/control.sock`;
   const ran = await runCli('clustat', [], { socket });
   expect(ran).toMatchObject({ code: 1, stdout: '' });

@@ -1,4 +1,4 @@
-/** `clusvcadm -n NAME` finds the node that an old script means, and never guesses between two. */
+/** `clusvcadm -n NAME` resolves abbreviated node names, and rejects ambiguous ones. */
 import { expect, test } from 'vitest';
 import { matchNode } from '#src/apps/cli/clusvcadm-request.ts';
 
@@ -17,7 +17,7 @@ test.each([
   ['node1', 'node1'],
   ['NODE2', 'node2'],
   ['store-A.example.com', 'Store-a.example.com'],
-])('%s is %s by its name', (wanted, node) => {
+])('%s matches %s exactly', (wanted, node) => {
   expect(matchNode(wanted, MEMBERS)).toEqual({ kind: 'found', node, lines: [] });
 });
 
@@ -27,7 +27,7 @@ test.each([
   ['db1', 'db1.example.com'],
   ['store', 'Store-a.example.com'],
   ['west.b', 'west.b.example.com'],
-])('%s is %s, and that is said', (wanted, node) => {
+])('%s is reported as the closest match for %s', (wanted, node) => {
   const lines = [`'${wanted}' not in membership list`, `Closest match: '${node}'`];
   expect(matchNode(wanted, MEMBERS)).toEqual({ kind: 'found', node, lines });
 });
@@ -40,7 +40,7 @@ test.each([
   ['node20', 'No matches'],
   ['west.c.example.com', 'No matches'],
   ['node1-old.example.com', 'No matches'],
-])('%s is nobody', (wanted, said) => {
+])('%s matches no single node', (wanted, said) => {
   const lines = [`'${wanted}' not in membership list`, `${said} for '${wanted}' found`];
   expect(matchNode(wanted, MEMBERS)).toEqual({ kind: 'none', lines });
 });

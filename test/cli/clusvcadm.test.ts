@@ -1,4 +1,4 @@
-/** clusvcadm: rgmanager's lines and exit codes, so that old scripts go on working. */
+/** clusvcadm has rgmanager's output and exit codes, so that existing scripts keep working. */
 import { expect, test } from 'vitest';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { serve, tempFolder } from '#test/api/serve.ts';
@@ -143,7 +143,7 @@ test.each(NODES)('-n %s is not guessed', async (name, code, stdout) => {
   expect(cluster.told).toEqual([]);
 });
 
-test('the beginning of one name is enough for -n', async () => {
+test('-n accepts an unambiguous prefix', async () => {
   const { socketPath, cluster } = await serve();
   const [first, second] = cluster.document.nodes;
   if (first === undefined || second === undefined) return expect.fail();
@@ -163,31 +163,28 @@ const LOCKS: readonly (readonly [args: string, locked: boolean, stdout: string, 
     ['-u', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
     ['-S', true, 'Resource groups locked\n', []],
     ['-S', false, 'Resource groups unlocked\n', []],
-    // At once, whatever else is asked for.
+    // These options take effect immediately, regardless of the others.
     ['-e web -q -l', false, '', [{ kind: 'restrict', verb: 'lock', who: 'erika' }]],
     ['-u -d web', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
   ];
 
-test.each(LOCKS)(
-  'clusvcadm %s (locked: %s) locks, unlocks, and tells',
-  async (args, locked, stdout, told) => {
-    const { socketPath, cluster } = await serve();
-    if (locked) cluster.document = { ...cluster.document, locked: { who: 'root', since: 1 } };
-    const env = { SUDO_USER: 'erika' };
-    expect(await runCli('clusvcadm', args.split(' '), { socket: socketPath, env })).toEqual({
-      code: 0,
-      stdout,
-      stderr: '',
-    });
-    expect(cluster.told).toEqual(told);
-  },
-);
+test.each(LOCKS)('clusvcadm %s (locked: %s) sets or prints the lock', async (args, locked, stdout, told) => {
+  const { socketPath, cluster } = await serve();
+  if (locked) cluster.document = { ...cluster.document, locked: { who: 'root', since: 1 } };
+  const env = { SUDO_USER: 'erika' };
+  expect(await runCli('clusvcadm', args.split(' '), { socket: socketPath, env })).toEqual({
+    code: 0,
+    stdout,
+    stderr: '',
+  });
+  expect(cluster.told).toEqual(told);
+});
 
 test.each([
   ['-l', 'Lock operation failed\n'],
   ['-u', 'Unlock operation failed\n'],
   ['-S', 'Query operation failed\n'],
-])('%s that fails says so and why', async (args, stdout) => {
+])('%s reports a failure with its cause', async (args, stdout) => {
   const { socketPath, cluster } = await serve();
   cluster.document = { ...cluster.document, view: null };
   cluster.outcome = () => ({
@@ -202,7 +199,7 @@ test.each([
   });
 });
 
-test('-M asks for a node that is online', async () => {
+test('-M requires a node that is online', async () => {
   const { socketPath, cluster } = await serve();
   const migrate = (...args: readonly string[]) =>
     runCli('clusvcadm', ['-M', 'web', ...args], { socket: socketPath });
@@ -224,7 +221,7 @@ test('-M asks for a node that is online', async () => {
   expect(cluster.told).toMatchObject([{ verb: 'migrate', service: 'service:web', node: 'node2' }]);
 });
 
-test('wrong usage prints the usage and is exit code 1', async () => {
+test('a usage error prints the usage and exits with 1', async () => {
   for (const args of [[], ['-h'], ['-?'], ['-e'], ['-k'], ['-n', 'node1'], ['web']]) {
     const ran = await runCli('clusvcadm', args, { socket: '/nowhere' });
     expect(ran.code).toBe(1);
@@ -243,7 +240,7 @@ test('-v prints the version, -F excludes -n', async () => {
   });
 });
 
-test('without a daemon it says so in the old words and in ours', async () => {
+test("without a daemon it prints rgmanager's error, followed by Picket's", async () => {
   const socket = `${await tempFolder()}/control.sock`;
   const ran = await runCli('clusvcadm', ['-e', 'web'], { socket });
   expect(ran.code).toBe(1);

@@ -1,10 +1,10 @@
-/** Tables and wrapped text: what lines up, what breaks where. */
+/** Column alignment, line wrapping, durations and option parsing. */
 import { expect, test } from 'vitest';
 import { getopt } from '#src/apps/cli/getopt.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { columns, wrap } from '#src/views/columns.ts';
 
-test('columns are as wide as their content, the last one hangs', () => {
+test('columns fit their content, and the last one wraps with a hanging indent', () => {
   const rows = [
     [{ text: 'a' }, { text: 'one two three four five six' }],
     [{ text: 'long' }, { text: '' }],
@@ -13,7 +13,7 @@ test('columns are as wide as their content, the last one hangs', () => {
   expect(columns(rows, Number.POSITIVE_INFINITY, 0)[0]).toBe('a     one two three four five six');
 });
 
-test('colours do not count as width', () => {
+test('colors do not affect the width', () => {
   const row = [{ text: 'x', paint: (text: string) => `<b>${text}</b>` }, { text: 'y' }];
   expect(columns([row, [{ text: 'xx' }, { text: 'y' }]], 80, 0)).toEqual(['<b>x</b>   y', 'xx  y']);
 });
@@ -35,11 +35,11 @@ test.each([
   [7_199_000, '119 min'],
   [7_200_000, '2 h'],
   [172_800_000, '2 d'],
-])('%i ms reads %s', (ms, text) => {
+])('%i ms is formatted as %s', (ms, text) => {
   expect(duration(ms)).toBe(text);
 });
 
-test('options are read as getopt(3) reads them', () => {
+test('options are parsed like getopt(3)', () => {
   expect(getopt('x', ['-qeweb', 'file', '-n', '-d', '--', '-q'], 'qe:n:')).toEqual({
     options: [
       { option: 'q', value: undefined },

@@ -126,7 +126,7 @@ describe('help', () => {
 });
 
 describe('version', () => {
-  test.each(['picket', 'picketd'])(
+  test.each(['picket', 'picketd', 'picket-web', 'picket-witness'])(
     '%s prints the version number, followed by the commit',
     async (program) => {
       const commit = (await commitOf('.')) === '' ? '' : ' \\(commit [0-9a-f]{8,}(, modified)?\\)';

@@ -1,5 +1,5 @@
-# What zsh proposes for each line of standard input: completion.zsh FOLDER-OF-_picket. Completion needs a line editor, so zsh runs in
-# a terminal of its own, and says there what it adds to its list.
+# Prints zsh's completions for each line of standard input. The argument is the directory that contains _picket.
+# Completion requires a line editor, so zsh runs in a pseudo-terminal and prints its matches there.
 zmodload zsh/zpty
 cat >$1/probe <<'PROBE'
 compadd() {
@@ -9,7 +9,7 @@ compadd() {
   (( $#found )) && print -rl -- '' @@${^found}@@
   builtin compadd "$@"
 }
-# zsh forgets it each time.
+# zsh resets comppostfuncs after each completion.
 finish() { comppostfuncs=(finish); print -r -- ''; print -r -- DO''NE }
 comppostfuncs=(finish)
 PROBE
@@ -22,7 +22,7 @@ zpty shell zsh -f -i
 zpty -w shell "PS1=; unsetopt prompt_cr prompt_sp; fpath=($1 \$fpath); autoload -Uz compinit; compinit -u -D; source $1/probe; echo REA''DY"
 read_to READY
 while IFS= read -r typed; do
-  # Ctrl-U: nothing is left of the line before.
+  # Ctrl-U clears the previous line.
   zpty -w -n shell $'\x15'"$typed"$'\t'
   read_to DONE
   print -r -- ${(j: :)${(ou)${(f)"$(print -r -- "$output" | sed -n 's/.*@@\(.*\)@@.*/\1/p')"}}}

@@ -1,4 +1,4 @@
-/** `picket config import`: from /etc/ha.d to files that picket check accepts, with one command. */
+/** `picket config import` converts /etc/ha.d into files that `picket check` accepts. */
 import { readdirSync, statSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ async function set(
 
 const mode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
-test('writes a cluster.xml that picket check accepts, a new key and the passwords, for root alone', async () => {
+test('writes a valid cluster.xml, and a new key and password files that only root can read', async () => {
   const { folder, run } = await set();
   const output = join(folder, 'cluster.xml');
   const ran = await run('--authkeys', join(folder, 'authkeys'), ...ADDRESSES, '--output', output);
@@ -61,47 +61,47 @@ test('writes a cluster.xml that picket check accepts, a new key and the password
     expect(xml).not.toContain(secret);
     expect(ran.stderr).not.toContain(secret);
   }
-  expect(ran.stderr).toContain('authkeys:2: a new random key takes the place of this one');
+  expect(ran.stderr).toContain('authkeys:2: this key is replaced with a new random key');
   const check = await runCli('picket', ['check', output]);
   expect(check.code, check.stderr).toBe(0);
   expect(check.stdout).toContain('(nodes: 2, services: 1)');
 });
 
-test('without --output the file comes on standard output, and the notes on the other', async () => {
+test('without --output the file goes to standard output and the notes to standard error', async () => {
   const { folder, run } = await set();
   const { code, stdout, stderr } = await run(...ADDRESSES);
   expect(code).toBe(0);
   expect(stdout).toMatch(/^<\?xml .*<\/cluster>\n$/s);
-  expect(stderr).toContain('note: write the password for /etc/picket/fence-ipmi-alpha.passwd there');
+  expect(stderr).toContain('note: write the password to /etc/picket/fence-ipmi-alpha.passwd with mode 0600');
   expect(readdirSync(folder).sort()).toEqual(['authkeys', 'ha.cf', 'haresources']);
   const path = join(folder, 'copy.xml');
   await writeFile(path, stdout);
   expect((await runCli('picket', ['check', path])).code).toBe(0);
 });
 
-test('never replaces a file, and then writes none', async () => {
+test('writes nothing if one of the files exists', async () => {
   const { folder, run } = await set();
   await writeFile(join(folder, 'fence-ipmi-beta.passwd'), 'mine');
   const output = join(folder, 'cluster.xml');
   const { code, stderr } = await run(...ADDRESSES, '--output', output);
   expect(code).toBe(1);
-  expect(stderr).toContain('fence-ipmi-beta.passwd: the file exists, and is not replaced');
+  expect(stderr).toContain('fence-ipmi-beta.passwd: the file already exists and will not be overwritten');
   expect(await readFile(join(folder, 'fence-ipmi-beta.passwd'), 'utf8')).toBe('mine');
   expect(readdirSync(folder).sort()).toEqual(['authkeys', 'fence-ipmi-beta.passwd', 'ha.cf', 'haresources']);
 });
 
-test('shows all that is missing at once and writes nothing', async () => {
+test('reports all errors together and writes nothing', async () => {
   const { folder, run } = await set(HA_CF.replace('keepalive 1', 'keepalve 1'));
   const { code, stdout, stderr } = await run('--output', join(folder, 'cluster.xml'));
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   expect(stderr.split('\n').slice(0, 2)).toEqual([
-    `error: ${folder}/ha.cf:1: "keepalve" is no directive of ha.cf (did you mean "keepalive"?)`,
-    `error: ${folder}/ha.cf:3: which address has each node on eth0? Add --address alpha=IP --address beta=IP`,
+    `error: ${folder}/ha.cf:1: "keepalve" is not an ha.cf directive (did you mean "keepalive"?)`,
+    `error: ${folder}/ha.cf:3: the node addresses on eth0 are unknown. Add --address alpha=IP --address beta=IP`,
   ]);
   expect(readdirSync(folder)).not.toContain('cluster.xml');
 });
 
-test('--json has the same for programs', async () => {
+test('--json reports the same result', async () => {
   const { run } = await set();
   const bad = await run('--json');
   expect(bad.code).toBe(1);
@@ -115,7 +115,7 @@ test('--json has the same for programs', async () => {
   });
 });
 
-test('cluster.xml is for root alone when a secret has no other place', async () => {
+test('only root can read cluster.xml if it must contain a secret', async () => {
   const { folder, run } = await set(
     HA_CF.replace(/^stonith_host.*\n/gm, '').concat(
       'stonith_host * apcmastersnmp 10.9.0.9 161 community-word\n',
@@ -131,20 +131,20 @@ test('cluster.xml is for root alone when a secret has no other place', async () 
 test.each([
   [['--address', 'alpha'], '--address must be NODE=IP'],
   [['--outlet', 'alpha'], '--outlet must be NODE=PLUG'],
-])('wrong usage %j is exit code 2', async (words, said) => {
+])('usage error %j exits with 2', async (words, said) => {
   const { run } = await set();
   const { code, stderr } = await run(...words);
   expect(code).toBe(2);
   expect(stderr).toContain(said);
 });
 
-test('files that are not there are named', async () => {
+test('a missing file is reported by name', async () => {
   const { code, stderr } = await runCli('picket', ['config', 'import', '--ha.cf', '/nowhere/ha.cf']);
-  expect({ code, stderr }).toEqual({ code: 1, stderr: 'picket: there is no file /nowhere/ha.cf\n' });
+  expect({ code, stderr }).toEqual({ code: 1, stderr: 'picket: /nowhere/ha.cf does not exist\n' });
   expect((await runCli('picket', ['config', 'import'])).code).toBe(2);
 });
 
-test('files that Windows saved give the same cluster.xml; one in an unknown encoding is named with its line', async () => {
+test('files saved on Windows produce the same cluster.xml, and an unknown encoding is reported with its line', async () => {
   const { folder, run } = await set();
   const clean = await run(...ADDRESSES);
   await writeFile(join(folder, 'ha.cf'), `\uFEFF${HA_CF.replaceAll('\n', '\r\n')}`, 'utf16le');
@@ -157,6 +157,6 @@ test('files that Windows saved give the same cluster.xml; one in an unknown enco
   const { code, stderr } = await run(...ADDRESSES);
   expect(code).toBe(1);
   expect(stderr).toContain(
-    'ha.cf:5: this line is not UTF-8; iconv -f WINDOWS-1252 -t UTF-8 converts the file',
+    'ha.cf:5: this line is not valid UTF-8. Convert the file with: iconv -f WINDOWS-1252 -t UTF-8',
   );
 });

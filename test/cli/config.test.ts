@@ -13,45 +13,45 @@ async function file(text: string): Promise<string> {
   return path;
 }
 
-test('show prints the file alone on standard output, and what is known about it beside', async () => {
+test('show prints the file on standard output and its metadata on standard error', async () => {
   const { socketPath } = await serve();
   const { code, stdout, stderr } = await runCli('picket', ['config', 'show'], { socket: socketPath });
   expect(code).toBe(0);
   expect(stdout).toBe('<cluster name="an-cluster" config_version="9">\n</cluster>\n');
-  expect(stderr).toMatch(/^version 9 \(999999999999\) is in use, since .*, by root on node1: more memory\n/);
-  expect(stderr).toContain('not following it yet: service:web\n');
-  expect(stderr).toContain('/etc/picket/cluster.xml is another one: version 10 (aaaaaaaaaaaa)');
+  expect(stderr).toMatch(/^version 9 \(999999999999\) is active since .*, by root on node1: more memory\n/);
+  expect(stderr).toContain('not yet applied to: service:web\n');
+  expect(stderr).toContain('/etc/picket/cluster.xml differs: it contains version 10 (aaaaaaaaaaaa)');
 });
 
-test('show of a version that is gone says so', async () => {
+test('show reports a version that is no longer stored', async () => {
   const { socketPath } = await serve();
   const { code, stderr } = await runCli('picket', ['config', 'show', '3'], { socket: socketPath });
   expect(code).toBe(1);
-  expect(stderr).toBe('picket: this node does not have version 3 of cluster.xml\n');
+  expect(stderr).toBe('picket: this node does not have cluster.xml version 3\n');
 });
 
-test('show and history are not for everyone on the host', async () => {
+test('show and history require operator access', async () => {
   const { socketPath } = await serve({ access: 'read' });
   for (const what of ['show', 'history']) {
     const { code, stderr } = await runCli('picket', ['config', what], { socket: socketPath });
     expect(code).toBe(1);
-    expect(stderr).toContain('not for everyone on the host');
+    expect(stderr).toContain('requires operator access');
   }
 });
 
-test('diff tells what stops and starts, and touches nothing', async () => {
+test('diff lists what would stop and start, and changes nothing', async () => {
   const { socketPath, cluster } = await serve();
   const path = await file('<cluster/>');
   const { code, stdout } = await runCli('picket', ['config', 'diff', path], { socket: socketPath });
   expect(code).toBe(0);
   expect(stdout.split('\n')).toEqual([
     'version 9 (999999999999) -> version 10 (aaaaaaaaaaaa)',
-    'service:web is changed (runs on node1)',
+    'service:web is changed (running on node1)',
     '  settings: max_restarts',
     '  ip:10.0.0.1: nic',
     '  stop: ip:10.0.0.1',
     '  start: ip:10.0.0.1',
-    'taken up at once: how node2 is fenced',
+    'applied immediately: how node2 is fenced',
     '',
   ]);
   expect(cluster.told).toEqual([]);
@@ -65,13 +65,13 @@ test('diff of a file with errors prints them with file and line', async () => {
   expect(stderr).toBe(`${path}:1:1: error: the file is not XML\n`);
 });
 
-test('push hands on the file, who and why', async () => {
+test('push sends the file, the user and the reason', async () => {
   const cluster = memoryCluster(healthy());
   const { socketPath } = await serve({ cluster });
   const path = await file('<cluster name="x"/>');
   const args = ['config', 'push', path, '-m', 'more memory'];
   const ran = await runCli('picket', args, { socket: socketPath, env: { SUDO_USER: 'alice' } });
-  expect(ran).toEqual({ code: 0, stdout: 'version 10 is in force\n', stderr: '' });
+  expect(ran).toEqual({ code: 0, stdout: 'version 10 is active\n', stderr: '' });
   const command = { text: '<cluster name="x"/>', name: path, who: 'alice on node1', why: 'more memory' };
   expect(cluster.told).toEqual([{ kind: 'config-push', ...command }]);
 });
@@ -94,18 +94,18 @@ test('a refused push shows every reason and exits with 1, also as JSON', async (
   });
 });
 
-test('restore hands on version, who and why', async () => {
+test('restore sends the version, the user and the reason', async () => {
   const { socketPath, cluster } = await serve();
   const args = ['config', 'restore', '8', '-m', 'the new one was wrong'];
   const ran = await runCli('picket', args, { socket: socketPath, env: { SUDO_USER: 'alice' } });
-  expect(ran).toEqual({ code: 0, stdout: 'version 10 is in force\n', stderr: '' });
+  expect(ran).toEqual({ code: 0, stdout: 'version 10 is active\n', stderr: '' });
   const command = { version: 8, who: 'alice on node1', why: 'the new one was wrong' };
   expect(cluster.told).toEqual([{ kind: 'config-restore', ...command }]);
   const wrong = await runCli('picket', ['config', 'restore', 'old'], { socket: socketPath });
   expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('config history') });
 });
 
-test('restore --file asks for the file of this node alone; it is that or a version', async () => {
+test("restore requires either a version or --file, which restores only this node's file", async () => {
   const { socketPath, cluster } = await serve();
   const restore = (...args: readonly string[]) =>
     runCli('picket', ['config', 'restore', ...args], { socket: socketPath, env: { SUDO_USER: 'alice' } });
@@ -116,7 +116,7 @@ test('restore --file asks for the file of this node alone; it is that or a versi
   expect(cluster.told).toHaveLength(1);
 });
 
-test('push takes a large file as it is, with its byte-order mark', async () => {
+test('push sends a large file unchanged, including its byte order mark', async () => {
   const { socketPath, cluster } = await serve();
   const text = `\uFEFF<cluster>${'<!-- "quoted" -->'.repeat(100_000)}</cluster>`;
   const path = await file(text);
@@ -125,7 +125,7 @@ test('push takes a large file as it is, with its byte-order mark', async () => {
   expect(cluster.told).toMatchObject([{ kind: 'config-push', text }]);
 });
 
-test('history lists versions with who and why', async () => {
+test('history lists each version with its user and reason', async () => {
   const { socketPath } = await serve();
   const { code, stdout } = await runCli('picket', ['config', 'history'], { socket: socketPath });
   expect(code).toBe(0);

@@ -1,20 +1,20 @@
-/** fence and confirm-down: they ask, they say what is at stake, and they do nothing by accident. */
+/** fence and confirm-down list the affected services and require confirmation. */
 import { expect, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { BIN, type Ran, runCli } from './run-cli.ts';
 
-/** Runs it at a terminal (script gives it one) where somebody types `typed`. */
+/** Runs picket at a terminal provided by script(1), and enters `typed`. */
 function atTerminal(socket: string, line: string, typed: string): Promise<Ran> {
   return runCli('/usr/bin/script', ['-qec', `${BIN}/picket ${line}`, '/dev/null'], { socket, input: typed });
 }
 
-test('confirm-down warns, and goes on when the name of the node was typed', async () => {
+test('confirm-down warns, and continues once the node name is typed', async () => {
   const { socketPath, cluster } = await serve({ cluster: memoryCluster(wounded()) });
   cluster.outcome = () => ({ code: 'SUCCESS', message: 'node2 is recorded as down', owner: null });
   const { code, stdout } = await atTerminal(socketPath, 'confirm-down node2', 'node2\n');
-  expect(stdout).toContain('Confirm only what you have seen');
+  expect(stdout).toContain('Continue only if you have verified that node2 is powered off');
   expect(stdout).toContain('It owns service:db.');
   expect(stdout).toContain('node2 is recorded as down');
   expect(code).toBe(0);
@@ -29,7 +29,7 @@ test.each(['yes\n', 'node1\n', '\n', '\x04'])('confirm-down does nothing on the 
   expect(cluster.told).toEqual([]);
 });
 
-test('without a terminal nothing is taken for granted', async () => {
+test('without a terminal, --yes is required', async () => {
   const { socketPath, cluster } = await serve({ cluster: memoryCluster(wounded()) });
   for (const args of [
     ['confirm-down', 'node2'],
@@ -42,22 +42,22 @@ test('without a terminal nothing is taken for granted', async () => {
   expect(cluster.told).toEqual([]);
 });
 
-test('the record names who confirmed, also behind sudo', async () => {
+test('the record names the confirming user, even under sudo', async () => {
   const { socketPath, cluster } = await serve({ cluster: memoryCluster(wounded()) });
   const env = { USER: 'root', SUDO_USER: 'erika' };
   await runCli('picket', ['confirm-down', 'node2', '--yes'], { socket: socketPath, env });
   expect(cluster.told).toEqual([{ kind: 'confirm-down', node: 'node2', who: 'erika' }]);
 });
 
-test('a node that does not exist is refused with the names that do', async () => {
+test('an unknown node is rejected with the list of nodes', async () => {
   const { socketPath, cluster } = await serve();
   const { code, stderr } = await runCli('picket', ['fence', 'nod2', '--yes'], { socket: socketPath });
   expect(code).toBe(1);
-  expect(stderr).toBe('picket: there is no node nod2; the nodes of this cluster are node1, node2\n');
+  expect(stderr).toBe('picket: unknown node nod2. The cluster nodes are node1, node2\n');
   expect(cluster.told).toEqual([]);
 });
 
-test('fence reboots unless told to leave it off', async () => {
+test('fence reboots the node unless --off is given', async () => {
   const { socketPath, cluster } = await serve();
   await runCli('picket', ['fence', 'node2', '--yes'], { socket: socketPath });
   await runCli('picket', ['fence', 'node2', '--yes', '--off'], { socket: socketPath });
@@ -67,13 +67,13 @@ test('fence reboots unless told to leave it off', async () => {
   ]);
 });
 
-test('fence --test asks nothing, prints every way to fence the node, and fails when one does not work', async () => {
+test('fence --test does not prompt, prints every fence path, and fails if one of them fails', async () => {
   const cluster = memoryCluster(healthy());
   const about = { method: 'ipmi', device: 'ipmi_n02', right: 'yes', belongs: 'yes' } as const;
-  const good = 'reads on; may switch power (OPERATOR); is the device of node2 (same GUID)';
+  const good = 'power is on; power control allowed (OPERATOR); belongs to node2 (same GUID)';
   cluster.testResult = {
     code: 'FAIL',
-    message: '1 of 2 ways to fence node2 does not work',
+    message: '1 of 2 paths to fence node2 failed the test',
     owner: null,
     paths: [
       { ...about, from: 'node1', ok: true, result: good, ms: 212 },
@@ -96,7 +96,7 @@ test('fence --test asks nothing, prints every way to fence the node, and fails w
   expect(JSON.parse(json.stdout)).toEqual({ ok: true, ...cluster.testResult });
 });
 
-test('fence --test that could not be tried says why', async () => {
+test('fence --test reports why it could not run', async () => {
   const { socketPath } = await serve({ cluster: memoryCluster(healthy()) });
   const { code, stderr } = await runCli('picket', ['fence', 'node1', '--test'], { socket: socketPath });
   expect(code).toBe(1);
@@ -104,7 +104,7 @@ test('fence --test that could not be tried says why', async () => {
 });
 
 test.each(['--off', '--reboot'])(
-  'fence --test with %s is refused before anything is asked',
+  'fence --test with %s is rejected before any request is sent',
   async (option) => {
     const cluster = memoryCluster(healthy());
     const { socketPath } = await serve({ cluster });

@@ -1,14 +1,14 @@
-/** A person who answers as told, for commands that ask. */
+/** Scripted answers for interactive commands. */
 import { expect } from 'vitest';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 
 interface Dialog extends Asker {
   readonly said: readonly string[];
-  /** Questions that nobody has asked. */
+  /** The expected prompts that have not appeared. */
   readonly left: () => readonly string[];
 }
 
-/** Pairs of how a question begins, and the answer; '' is Enter alone. Fails when another question comes. */
+/** Each turn is the start of a prompt and its answer, where '' is Enter. An unexpected prompt fails the test. */
 export function dialog(...turns: readonly (readonly [question: string, answer: string])[]): Dialog {
   const open = [...turns];
   const said: string[] = [];

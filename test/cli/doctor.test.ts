@@ -1,4 +1,4 @@
-/** `picket doctor`: what is wrong stands on top with one command that can be typed, what is well in one line an area. */
+/** `picket doctor` lists problems first, each with a command, and then one line for each healthy area. */
 
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
@@ -55,7 +55,7 @@ function shown(findings: readonly Finding[]): readonly string[] {
   });
 }
 
-test('the same trouble on two hosts is one finding only where the same command helps', () => {
+test('the same problem on two hosts is merged only if the remedy is the same', () => {
   const about = { severity: 'warning', text: 'it is late' } as const;
   const on = (node: string, area: Finding['area'], command: string): Finding => {
     return { ...about, area, nodes: [node], steps: [{ command: [command], on: node }] };
@@ -73,7 +73,7 @@ test('the same trouble on two hosts is one finding only where the same command h
 describe('a node', () => {
   const judged = (...nodes: readonly DoctorNode[]) => shown(nodeFindings({ nodes, guests: 0 }, NOW));
 
-  test('in good order has no findings', () => {
+  test('that is healthy has no findings', () => {
     expect(judged(FIRST, second())).toEqual([]);
   });
 
@@ -81,17 +81,17 @@ describe('a node', () => {
     [
       'does not start at boot',
       { unit: { state: 'active', atBoot: false, restarts: 0, since: null } },
-      'error node2: picketd does not start when the host boots | on node2: systemctl enable picket',
+      'error node2: picketd is not enabled at boot | on node2: systemctl enable picket',
     ],
     [
-      'was started again by systemd',
+      'was restarted by systemd',
       { unit: { state: 'active', atBoot: true, restarts: 3, since: null } },
-      'warning node2: picketd ended with an error and was started again 3 times | on node2: journalctl -u picket -p warning -n 50',
+      'warning node2: picketd exited with an error and was restarted 3 times | on node2: journalctl -u picket -p warning -n 50',
     ],
     [
-      'has no room',
+      'has a full disk',
       { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 1 } },
-      'error node2: only 12 MiB are free under /var/lib/picket (/var); 100 MiB should be | on node2: du -xh --max-depth=2 --threshold=1M /var',
+      'error node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
     ],
     [
       'has a read-only disk',
@@ -101,7 +101,7 @@ describe('a node', () => {
     [
       'has a slow disk',
       { slowest: { ms: 3_210, at: NOW } },
-      'warning node2: the disk under /var/lib/picket is slow: a write took 3.2 s, and every decision waits for one | on node2: journalctl -k -p warning -n 20',
+      'warning node2: the disk that holds /var/lib/picket is slow: a write took 3.2 s, and every cluster decision requires a write | on node2: journalctl -k -p warning -n 20',
     ],
     [
       'has a disk that hangs',
@@ -109,15 +109,15 @@ describe('a node', () => {
       'error node2: the disk under /var/lib/picket did not answer within 3 s | on node2: journalctl -k -p warning -n 20',
     ],
     [
-      'does not keep its clock',
+      'has an unsynchronized clock',
       { clock: { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] } },
-      'warning node2: the clock is not synchronised: nothing runs that would do it | on node2: timedatectl set-ntp true',
+      'warning node2: the clock is not synchronized: no NTP service is running | on node2: timedatectl set-ntp true',
     ],
   ])('%s', (_, host, finding) => {
     expect(judged(FIRST, second({ host: { ...HOST, ...host } }))).toEqual([finding]);
   });
 
-  test('whose clock is an hour ahead is named, but not for a slow answer', () => {
+  test('whose clock is an hour ahead is reported, but a slow response is not', () => {
     expect(judged(FIRST, second({}, 3_600_000))).toEqual([
       'error node2: the clock of node2 is 60 min ahead of that of node1 | on node2: chronyc makestep',
     ]);
@@ -125,7 +125,7 @@ describe('a node', () => {
     expect(judged(FIRST, slow)).toEqual([]);
   });
 
-  test('of two clocks that differ, the one that nobody keeps is mended', () => {
+  test('whose clock is unsynchronized gets the remedy when two clocks differ', () => {
     const clock = { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] };
     const loose = { ...FIRST, look: look({ host: { ...HOST, clock } }) };
     expect(judged(loose, second({}, 5_000))[0]).toBe(
@@ -138,7 +138,7 @@ describe('a node', () => {
     const alone = { path, problem: '', foreign: ['node1'] };
     const copy = `on node2: scp node1:${path} ${path}`;
     expect(judged(FIRST, second({ key: alone }))).toEqual([
-      `error node2: ${path} is not the key that node1 uses: after its next start node2 would be alone | ${copy}`,
+      `error node2: ${path} differs from the key that node1 uses, so node2 cannot rejoin after its next restart | ${copy}`,
     ]);
     const missing = `key file ${path} is missing (make one with: picket keygen ${path}, and copy it to every node)`;
     expect(judged(FIRST, second({ key: { ...alone, problem: missing } }))).toEqual([
@@ -150,17 +150,17 @@ describe('a node', () => {
     ]);
   });
 
-  test('of an earlier version is no error, one that is silent is', () => {
+  test('with an earlier version is a warning, and one that does not respond is an error', () => {
     const told = (problem: string): DoctorNode => ({ node: 'node2', problem, look: null, clock: null });
     expect(judged(FIRST, told("its version can't tell"))).toEqual([
-      "warning node2: node2 can't tell how its host is: its picketd is older | on node2: picket --version",
+      'warning node2: cannot check the host of node2: its picketd is too old | on node2: picket --version',
     ]);
     expect(judged(FIRST, told('it did not answer: no answer within 20 s'))).toEqual([
       'error node2: node2: it did not answer: no answer within 20 s | on node2: systemctl status picket',
     ]);
   });
 
-  test('whose DRBD is not in order', () => {
+  test('with DRBD problems is reported', () => {
     const peer = {
       name: 'node1',
       peerId: 0,
@@ -181,16 +181,16 @@ describe('a node', () => {
       },
     ];
     expect(judged(FIRST, second({ drbd }))).toEqual([
-      'error node2: DRBD r0: it has given up node1 (StandAlone) | on node2: drbdadm connect r0',
-      'error node2: DRBD r1: its disk is Diskless | on node2: drbdadm attach r1',
-      'warning node2: DRBD r2: it is being brought in step, 43 % are done | on node2: drbdadm status r2',
+      'error node2: DRBD r0: disconnected from node1 and not retrying (StandAlone) | on node2: drbdadm connect r0',
+      'error node2: DRBD r1: the disk state is Diskless | on node2: drbdadm attach r1',
+      'warning node2: DRBD r2: resync in progress, 43 % done | on node2: drbdadm status r2',
     ]);
     expect(judged(FIRST, second({ drbd: { problem: 'drbdsetup did not answer', silent: true } }))).toEqual([
       'error node2: DRBD: drbdsetup did not answer | on node2: journalctl -k -p warning -n 20',
     ]);
   });
 
-  test('is judged by the fields of its findings, whatever their wording', () => {
+  test('is assessed by the fields of its findings, regardless of their wording', () => {
     const place = { severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/' } as const;
     const steps = [{ command: ['repair'] }];
     const problems = [
@@ -205,7 +205,7 @@ describe('a node', () => {
     ]);
   });
 
-  test('what all hosts lack is told once', () => {
+  test('reports a problem that all hosts share only once', () => {
     const problem = {
       ...({ severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/cluster/rm' } as const),
       message: 'systemd "s": web.service is enabled',
@@ -223,19 +223,19 @@ describe('the cluster', () => {
   const judged = (status: StatusDocument, ...others: readonly StatusDocument[]) =>
     shown(clusterFindings(status, [status, ...others]));
 
-  test('in good order has no findings', () => {
+  test('that is healthy has no findings', () => {
     expect(judged(healthy(CALM))).toEqual([]);
   });
 
-  test('with a lost node that nobody can fence: the device first', () => {
+  test('reports the fence device first if a lost node cannot be fenced', () => {
     const found = clusterFindings(wounded(), [wounded()]);
     expect(shown(found)[0]).toBe(
-      "error node2: node2 can't be fenced: node1 can't use ipmi_n02: wrong password | picket fence node2 --test",
+      "error node2: node2 cannot be fenced: node1 can't use ipmi_n02: wrong password | picket fence node2 --test",
     );
     expect(shown(found)).toContainEqual(
       expect.stringMatching(/^error : node2 is lost, and its services wait/),
     );
-    // The device is told of with the node.
+    // The device is reported together with the node.
     expect(shown(found).filter((line) => line.includes('use ipmi_n02: wrong password | '))).toHaveLength(1);
   });
 
@@ -272,15 +272,15 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('a node that is away', () => {
+  test('reports an offline node', () => {
     const away = node(2, { standing: 'fenced', peer: 'dead', why: 'fenced by node1' });
     const view = { ...healthy().view, members: ['node1'] } as NonNullable<StatusDocument['view']>;
     expect(judged(healthy({ ...CALM, view, nodes: [node(1), away] }))).toEqual([
-      'error node2: node2 is away (fenced by node1): nothing can move there when another node dies | on node2: systemctl start picket',
+      'error node2: node2 is offline (fenced by node1), so services cannot fail over to it | on node2: systemctl start picket',
     ]);
   });
 
-  test('a node that waits for another one: to start it comes before the claim that it is off', () => {
+  test('suggests starting a missing node before confirming that it is off', () => {
     const command = ['picket', 'confirm-down', 'node2'];
     const steps = [{ command, condition: { kind: 'node-is-off', node: 'node2' } as const }];
     const wait = {
@@ -292,13 +292,13 @@ describe('the cluster', () => {
     };
     const status = healthy({ ...CALM, view: null, waits: [wait] });
     expect(judged(status)).toEqual([
-      `error : ${wait.what}; if node2 has power, type there: systemctl start picket | picket confirm-down node2`,
+      `error : ${wait.what}; if node2 is powered on, run there: systemctl start picket | picket confirm-down node2`,
     ]);
-    // With its condition.
+    // The step keeps its precondition.
     expect(clusterFindings(status, [status])).toMatchObject([{ steps }]);
   });
 
-  test('a node in standby that somebody has forgotten, and one without a majority', () => {
+  test('reports a forgotten standby and a loss of quorum', () => {
     const resting = node(2, { standby: { who: 'root', since: NOW - 9e8 } });
     expect(judged(healthy({ ...CALM, nodes: [node(1), resting] }))).toEqual([
       'error node2: node2 is in standby by root: it takes no services, also when another node fails | picket online node2',
@@ -306,7 +306,7 @@ describe('the cluster', () => {
     const view = { ...healthy().view, members: ['node1'], quorate: false, reason: '1 of 3 votes' };
     const nodes = [node(1), node(2, { standing: 'lost', peer: 'dead' })];
     expect(judged({ ...healthy({ ...CALM, nodes }), view } as StatusDocument)).toEqual([
-      'error : no majority, so nothing is started: 1 of 3 votes | on node2: systemctl start picket',
+      'error : no quorum, so no services are started: 1 of 3 votes | on node2: systemctl start picket',
     ]);
   });
 
@@ -331,7 +331,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('what an operator has ordered, and a clock, is told once, though the status warns of it as well', () => {
+  test('reports directives and clocks once, although the status also warns about them', () => {
     const said = { who: 'root', since: NOW - 60_000 };
     const frozen = 'service:db is frozen by root: not monitored, so it may be down; not restarted, not moved';
     const resting = 'node2 is in standby by root: it takes no services, also when another node fails';
@@ -355,7 +355,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('nobody is told to call off a reboot, or to fence a node that is still being emptied', () => {
+  test('does not suggest canceling a reboot or fencing a node that is still draining', () => {
     const reboot = { who: 'root', since: NOW - 60_000, failed: null, reset: 'GFS2 has withdrawn' };
     const steps = [{ command: ['picket', 'fence', 'node2'], on: 'node1' }, picket('online', 'node2')];
     const what = 'node2 is to be reset: GFS2 has withdrawn';
@@ -366,7 +366,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('a cluster.xml that was changed and not pushed: its changes come before the choice', () => {
+  test('suggests a diff first for a cluster.xml that was edited but not pushed', () => {
     const [push, restore] = [picket('config', 'push', '/etc/c.xml'), picket('config', 'restore', '--file')];
     const warning =
       '/etc/c.xml on node1 has version 7, but version 6 is in force: picket config push /etc/c.xml puts it in force, picket config restore --file drops it';
@@ -376,7 +376,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('a warning comes without its way out, and once, whichever node tells it', () => {
+  test('reports a warning once and without its remedy, whichever node reports it', () => {
     const said = 'the log of a service is too long. To see it: ls -l /var/log';
     const steps = [{ command: ['ls', '-l', '/var/log'], on: 'node1' }];
     const here = healthy({ ...CALM, warnings: [said], advice: [{ warning: said, steps }] });
@@ -387,7 +387,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('services that do not stay up, failed ones, and those that somebody left alone', () => {
+  test('reports flapping, failed, frozen and long-disabled services', () => {
     const unsteady = { node: 'node1', since: NOW - 60_000, last: NOW, count: 57, why: 'too many open files' };
     const disable = ['picket', 'disable', 'service:old'];
     const condition = { kind: 'service-is-stopped', service: 'service:old', nodes: ['node1'] } as const;
@@ -408,14 +408,14 @@ describe('the cluster', () => {
       service('service:past', { state: 'disabled', owner: null, why: 'disabled by root', since: NOW - 9e8 }),
     ];
     expect(judged(healthy({ services }))).toEqual([
-      'error node1: service:flaky does not stay up on node1: it has failed 57 times, the last time: too many open files | picket relocate service:flaky',
+      'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket relocate service:flaky',
       'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
       'warning node1: service:db is frozen: not monitored, so it may be down; not restarted, not moved | picket thaw service:db',
       'warning : service:past is disabled: disabled by root | picket enable service:past',
     ]);
   });
 
-  test('a key of its own is copied and used in one line; confirm-down comes with its condition', () => {
+  test('suggests one command line to copy the key file and restart the daemon', () => {
     const what = 'node2 is alive, but has another key file or cluster name than node1';
     const path = '/etc/picket/authkey';
     const steps = [
@@ -429,7 +429,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('devices that differ by a number are two faults, a time that differs is one', () => {
+  test('distinguishes devices that differ by a number, but merges waits that differ by a time', () => {
     const device = (one: number, other: number): string =>
       `fence device ipmi_n${one} of node${one} does not work from node${other}: wrong password`;
     const wait = { what: 'web waits for a node: failed 3 s ago', since: NOW, until: null, ends: 'x' };
@@ -444,7 +444,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('a service that was cleaned up is enabled again, not enabled instead', () => {
+  test('suggests disable followed by enable for a failed service', () => {
     const condition = { kind: 'service-is-stopped', service: 'db', nodes: ['node1'] } as const;
     const steps = [
       { command: ['picket', 'disable', 'db'], condition },
@@ -456,7 +456,7 @@ describe('the cluster', () => {
     ]);
   });
 
-  test('what passes by itself is no news, what waits for a person is', () => {
+  test('omits waits that end automatically, and reports those that need an operator', () => {
     const wait = {
       what: 'asking all nodes about their guests',
       since: NOW - 1_000,
@@ -478,26 +478,28 @@ describe('the cluster', () => {
 });
 
 describe('the command', () => {
-  test('tells what is well in one line for each area, and ends with 0', async () => {
+  test('prints one line for each healthy area and exits with 0', async () => {
     const { socketPath, cluster } = await serve();
     cluster.document = healthy({ services: [service('service:web')] });
     cluster.doctorResult = { nodes: [FIRST, second()], guests: 0 };
     const ran = await runCli('picket', ['doctor'], { socket: socketPath });
     expect(ran).toMatchObject({ code: 0, stderr: '' });
-    expect(ran.stdout).toBe(`daemon:       picketd runs on node1 for 2 h and node2 for 2 h, and starts at boot
-key file:     good, and the same on node1 and node2
+    expect(
+      ran.stdout,
+    ).toBe(`daemon:       picketd is running on node1 for 2 h and node2 for 2 h, and is enabled at boot
+key file:     valid and identical on node1 and node2
 disk:         20 GiB free on node1 and 20 GiB free on node2
-clocks:       node1 and node2 differ by less than 0.1 s; synchronised on node1 and node2
+clocks:       node1 and node2 differ by less than 0.1 s; synchronized on node1 and node2
 fencing:      node1 and node2 can be fenced, tested 24 h ago
-cluster.xml:  version 9 is in force on node1 and node2
-quorum:       node1 and node2 may decide
-links:        bcn and sn are up, both ways
+cluster.xml:  version 9 is active on node1 and node2
+quorum:       quorate with node1 and node2
+links:        bcn and sn are up in both directions
 services:     1 started
 `);
     expect(cluster.told).toEqual([]);
   });
 
-  test('what is wrong comes first, with the time and the command; the exit code is 1', async () => {
+  test('prints problems first, with their commands, and exits with 1', async () => {
     const { socketPath, cluster } = await serve();
     cluster.document = wounded();
     cluster.doctorResult = { nodes: [FIRST], guests: 0 };
@@ -517,7 +519,7 @@ services:     1 started
     });
   });
 
-  test('without a daemon it says so, and what else this host shows', async () => {
+  test('reports that the daemon is not running', async () => {
     const ran = await runCli('picket', ['doctor'], { socket: '/nowhere/control.sock' });
     expect(ran.code).toBe(1);
     expect(ran.stdout).toMatch(/picketd is not running/);

@@ -1,4 +1,4 @@
-/** DRBD's handlers as DRBD calls them: an environment with nothing but its own variables, and exit codes that decide. */
+/** The DRBD handlers, called as DRBD calls them: with only its variables in the environment. DRBD acts on the exit code. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -50,20 +50,20 @@ test.each([
   expect(cluster.told).toEqual([{ ...call, patience: 1_000 }]);
 });
 
-test('DRBD 9 says who it is by a number', async () => {
+test('DRBD 9 identifies the peer by its node ID', async () => {
   const { socketPath, cluster } = await serve();
   await handler(socketPath, ENV_9);
   expect(cluster.told).toMatchObject([{ resource: 'r0', names: ['node2'], peerId: 1 }]);
 });
 
-test('no daemon: exit code 1 within its time, and a note for the next daemon', async () => {
+test('without a daemon it exits with 1 within the timeout, and leaves a note for the next daemon', async () => {
   const folder = await tempFolder();
   const ran = await handler(`${folder}/run/control.sock`, ENV_84);
   expect(ran).toMatchObject({ code: 1, stderr: expect.stringContaining('picketd is not running') });
   expect(await readdir(`${folder}/run`)).toEqual([expect.stringMatching(/^drbd-call-.*r0.*\.json$/)]);
 });
 
-test('a daemon that comes back in time is asked again', async () => {
+test('the request is retried if the daemon restarts in time', async () => {
   const first = await serve();
   first.cluster.drbdOutcome = undefined;
   const ran = handler(first.socketPath, ENV_84, ['--timeout', '20']);
@@ -74,7 +74,7 @@ test('a daemon that comes back in time is asked again', async () => {
   expect(await ran).toMatchObject({ code: 7 });
 });
 
-test('a link that flaps: the call before ends with 1, and those about other resources and peers wait on', async () => {
+test('a repeated call makes the previous one exit with 1, while calls for other resources and peers keep waiting', async () => {
   const first = await serve();
   const { socketPath, cluster } = first;
   cluster.drbdOutcome = undefined;
@@ -90,7 +90,7 @@ test('a link that flaps: the call before ends with 1, and those about other reso
   expect(await Promise.all(others)).toMatchObject([{ code: 7 }, { code: 7 }, { code: 7 }]);
 });
 
-test('a process that has the number of an earlier call is left alone', async () => {
+test('a process that reuses the PID of an earlier call is not killed', async () => {
   const { socketPath } = await serve();
   const other = spawn('sleep', ['600']);
   const ended = once(other, 'exit');
@@ -100,21 +100,21 @@ test('a process that has the number of an earlier call is left alone', async () 
   expect(await ended).toEqual([null, 'SIGKILL']);
 });
 
-test('a daemon that hangs costs no more than the time', async () => {
+test('a request to a hung daemon times out', async () => {
   const folder = await tempFolder();
   const server = createServer(() => {});
   onTestFinished(() => void server.close());
   await new Promise<void>((resolve) => server.listen(`${folder}/control.sock`, resolve));
   expect(await handler(`${folder}/control.sock`, ENV_84)).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('did not answer'),
+    stderr: expect.stringContaining('did not respond'),
   });
 });
 
 test.each([
   ['not called by DRBD', { PATH: ENV_84.PATH }, [], 'DRBD_RESOURCE is not set'],
   ['a wrong option', ENV_84, ['--timout', '9'], 'usage: picket-drbd-fence-peer'],
-  ['no time', ENV_84, ['--timeout', '0'], 'usage: picket-drbd-fence-peer'],
+  ['a zero timeout', ENV_84, ['--timeout', '0'], 'usage: picket-drbd-fence-peer'],
 ] as const)('%s: exit code 1', async (_what, env, args, words) => {
   const { socketPath } = await serve();
   expect(await handler(socketPath, env, args)).toMatchObject({
@@ -123,8 +123,8 @@ test.each([
   });
 });
 
-// Node's own exit codes 5 and 7 mean that it broke; to DRBD they would mean "assumed dead" and "was fenced".
-test.each([3, 4, 5, 6, 7, 0, 137])('a runtime that ends with %i is exit code 1', async (code) => {
+// Node.js exits with 5 or 7 on internal errors, which DRBD would interpret as "assumed dead" and "was fenced".
+test.each([3, 4, 5, 6, 7, 0, 137])('the handler exits with 1 if the runtime exits with %i', async (code) => {
   const folder = await tempFolder();
   const words = code === 0 ? 'not fenced' : 'fenced';
   const command = `mkdir -p "${folder}/bin" && cp "${BIN}/picket-drbd-fence-peer" "${folder}/bin/handler" &&
@@ -140,7 +140,7 @@ test('NODE_OPTIONS and an empty PATH do no harm', async () => {
   expect(await handler(socketPath, env)).toMatchObject({ code: 7 });
 });
 
-test('after a resync the daemon is told, and DRBD never waits for that', async () => {
+test('the daemon is notified after a resync, and a failure does not block DRBD', async () => {
   const { socketPath, cluster } = await serve();
   const run = (socket: string, args: readonly string[]): Promise<Ran> =>
     runCli('picket-drbd-unfence-peer', args, { socket, env: ENV_84 });
@@ -158,14 +158,14 @@ async function uptime(): Promise<number> {
 }
 
 test.each([
-  ['the peer is known to be off', 'node3 node2', 60, ENV_84, 7],
+  ['the peer is confirmed off', 'node3 node2', 60, ENV_84, 7],
   ['with its domain', 'node2.example.com', 60, ENV_84, 7],
-  ['named by its number', 'node2', 60, ENV_9, 7],
-  ['it was known long ago', 'node2', -1, ENV_84, 1],
-  ['another node is known to be off', 'node1 node22', 60, ENV_84, 1],
-  ['nobody is', '', 60, ENV_84, 1],
+  ['identified by its node ID', 'node2', 60, ENV_9, 7],
+  ['the confirmation has expired', 'node2', -1, ENV_84, 1],
+  ['another node is confirmed off', 'node1 node22', 60, ENV_84, 1],
+  ['no node is confirmed off', '', 60, ENV_84, 1],
 ] as const)(
-  'while picketd promotes it, %s: exit code without asking',
+  'during a promotion, the handler uses the note from picketd: %s',
   async (_what, off, seconds, env, code) => {
     const { socketPath, cluster } = await serve();
     cluster.drbdOutcome = 'frozen';

@@ -1,4 +1,4 @@
-/** `picket events`: what happened, and the story of one failover. */
+/** `picket events`: the event history, and the timeline of one failover. */
 import { expect, test } from 'vitest';
 import { healthy, NOW, wounded } from '#test/api/sample-status.ts';
 import { type Served, serve } from '#test/api/serve.ts';
@@ -37,7 +37,7 @@ test('each event is one line with its time', async () => {
   ]);
 });
 
-test('a failover is told with times relative to its beginning', async () => {
+test('a failover is shown with times relative to its start', async () => {
   const { socketPath } = await withHistory();
   const { stdout } = await runCli('picket', ['events', '--failover', 'f1'], { socket: socketPath });
   expect(stdout.split('\n')).toEqual([
@@ -47,20 +47,20 @@ test('a failover is told with times relative to its beginning', async () => {
   ]);
   const none = await runCli('picket', ['events', '--failover', 'f9'], { socket: socketPath });
   expect(none).toMatchObject({ code: 1, stdout: '' });
-  expect(none.stderr).toContain('no kept event belongs to failover f9');
+  expect(none.stderr).toContain('no stored events belong to failover f9');
 });
 
-test('without an id it is the last failover, and its time is told', async () => {
+test('without an ID, the most recent failover is shown with its time', async () => {
   const served = await withHistory();
   const { socketPath, cluster } = served;
   const ask = (...more: readonly string[]) =>
     runCli('picket', ['events', '--failover', ...more], { socket: socketPath });
   const none = await ask();
   expect(none).toMatchObject({ code: 1, stdout: '' });
-  expect(none.stderr).toBe('picket: node1 has seen no failover\n');
+  expect(none.stderr).toBe('picket: node1 has no record of a failover\n');
   const [fence] = wounded().fences;
   if (fence !== undefined) cluster.document = healthy({ fences: [{ ...fence, node: 'node1', by: 'node2' }] });
-  expect((await ask()).stderr).toBe('picket: node1 has seen no failover; node2 has: type this there\n');
+  expect((await ask()).stderr).toBe('picket: node1 has no record of a failover. Run this command on node2\n');
 
   const about = { node: 'node2', failover: '9-2' };
   cluster.emit({ ...about, at: NOW + 60_000, name: 'peer.dead', message: 'node2 is dead' });
@@ -79,13 +79,13 @@ test('without an id it is the last failover, and its time is told', async () => 
   ]);
 });
 
-test('--json gives one object a line, --after leaves out what is known', async () => {
+test('--json prints one object per line, and --after omits earlier events', async () => {
   const { socketPath } = await withHistory();
   const { stdout } = await runCli('picket', ['events', '--json', '--after', '2'], { socket: socketPath });
   expect(JSON.parse(stdout)).toMatchObject({ sequence: 3, name: 'fence.succeeded' });
 });
 
-test('--follow goes on with what happens, and says when the daemon goes away', async () => {
+test('--follow prints new events, and reports when the daemon closes the stream', async () => {
   const { socketPath, cluster, server } = await withHistory();
   let emitted = false;
   let closing: Promise<void> = Promise.resolve();
@@ -104,5 +104,5 @@ test('--follow goes on with what happens, and says when the daemon goes away', a
   expect(stdout).toContain('peer.up');
   expect(stdout).toContain('something new');
   expect(code).toBe(1);
-  expect(stderr).toBe(`picket: picketd ended the event stream at ${socketPath}\n`);
+  expect(stderr).toBe(`picket: picketd closed the event stream at ${socketPath}\n`);
 });

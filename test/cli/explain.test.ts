@@ -1,9 +1,9 @@
-/** `picket explain`: what an administrator reads about where a service can run. */
+/** `picket explain` shows where a service can run. */
 import { expect, test } from 'vitest';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
-test('picket explain shows the rules, what it waits for, and each node with its reasons', async () => {
+test('picket explain shows the rules, and each node with its reasons', async () => {
   const { socketPath } = await serve();
   const ran = await runCli('picket', ['explain', 'service:web'], { socket: socketPath });
   expect(ran).toEqual({
@@ -22,7 +22,7 @@ test('picket explain shows the rules, what it waits for, and each node with its 
   });
 });
 
-test('picket explain --json prints the document, for everybody on the host', async () => {
+test('picket explain --json prints the document', async () => {
   const { socketPath } = await serve();
   const ran = await runCli('picket', ['explain', 'service:web', '--json'], { socket: socketPath });
   expect(ran.code).toBe(0);
@@ -35,8 +35,8 @@ test('picket explain --json prints the document, for everybody on the host', asy
   });
 });
 
-test('picket explain of an unknown service says so', async () => {
+test('picket explain reports an unknown service', async () => {
   const { socketPath } = await serve();
   const ran = await runCli('picket', ['explain', 'service:nil'], { socket: socketPath });
-  expect(ran).toEqual({ code: 1, stdout: '', stderr: 'picket: there is no service:nil\n' });
+  expect(ran).toEqual({ code: 1, stdout: '', stderr: 'picket: unknown service service:nil\n' });
 });

@@ -1,4 +1,4 @@
-/** fence_node: fenced's words and exit codes. */
+/** fence_node has the output and exit codes of the original from fenced. */
 import { expect, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy } from '#test/api/sample-status.ts';
@@ -22,7 +22,7 @@ test.each([
   expect(cluster.told).toEqual([{ kind: 'fence', node: 'node2', action: 'reboot' }]);
 });
 
-test('-v shows what each agent said, of this fence only', async () => {
+test('-v shows the result of each agent, for this fence only', async () => {
   const { socketPath, cluster } = await serve();
   const data = { method: 'ipmi', device: 'ipmi_n02', agent: 'fence_ipmilan' };
   cluster.emit({ at: 1, name: 'fence.failed', node: 'node2', message: 'long ago', data });
@@ -57,7 +57,7 @@ test.each([
     'unfence node1 failed\nfence_node: picketd has not done it yet: no such lun\n',
   ],
   [undefined, '', 2, 'unfence node1 undefined\n'],
-] as const)('-U tells what came of unfencing: %s', async (state, why, code, stderr) => {
+] as const)('-U reports the result of unfencing: %s', async (state, why, code, stderr) => {
   const status = healthy();
   const nodes = status.nodes.map((node) =>
     node.local && state !== undefined
@@ -68,7 +68,7 @@ test.each([
   expect(await runCli('fence_node', ['-U'], { socket: socketPath })).toEqual({ code, stdout: '', stderr });
 });
 
-test('without a node, or without a daemon, it says so', async () => {
+test('reports a missing node argument and a missing daemon', async () => {
   expect(await runCli('fence_node', [])).toMatchObject({ code: 1, stdout: '' });
   const socket = `${await tempFolder()}/control.sock`;
   const { code, stderr } = await runCli('fence_node', ['node2'], { socket });

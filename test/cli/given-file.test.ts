@@ -1,4 +1,4 @@
-/** Files that a command names: whatever they are, the answer comes at once, and says what may be read. */
+/** Files named on the command line. Reading them never blocks, and errors state the limits. */
 import { execFileSync } from 'node:child_process';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,18 +11,20 @@ import { BIN, runCli } from './run-cli.ts';
 const files = createFiles();
 const LIMIT = 7 * 1024 * 1024;
 
-test('a device or a named pipe is no file', async () => {
+test('devices and named pipes are rejected', async () => {
   const pipe = join(await tempFolder(), 'pipe');
   execFileSync('mkfifo', [pipe]);
-  await expect(readConfig(files, pipe)).rejects.toThrow(`cannot read ${pipe}: it is a named pipe, no file`);
+  await expect(readConfig(files, pipe)).rejects.toThrow(
+    `cannot read ${pipe}: it is a named pipe, not a regular file`,
+  );
   await expect(readConfig(files, '/dev/zero')).rejects.toThrow(
-    'cannot read /dev/zero: it is a device, no file',
+    'cannot read /dev/zero: it is a device, not a regular file',
   );
 });
 
-test('a cluster.xml may have 7 MiB, in whatever encoding', async () => {
+test('the limit for cluster.xml is 7 MiB in every encoding', async () => {
   const path = join(await tempFolder(), 'cluster.xml');
-  const refused = 'MiB; a cluster.xml may have 7 MiB (shorten its comments';
+  const refused = 'MiB; the limit for cluster.xml is 7 MiB (shorten the comments';
   for (const encoding of ['utf8', 'utf16le'] as const) {
     for (const size of [LIMIT - 1, LIMIT]) {
       writeFileSync(path, '<'.padEnd(size), { encoding });
@@ -32,10 +34,10 @@ test('a cluster.xml may have 7 MiB, in whatever encoding', async () => {
     await expect(readConfig(files, path)).rejects.toThrow(refused);
   }
   truncateSync(path, 3 * LIMIT);
-  await expect(readConfig(files, path)).rejects.toThrow(`${path}: the file has 21 ${refused}`);
+  await expect(readConfig(files, path)).rejects.toThrow(`${path}: the file is 21 ${refused}`);
 });
 
-test('standard input is read to its end, and no further than a file', async () => {
+test('standard input is read to its end, with the same limit as a file', async () => {
   const socket = await runCli('picket', ['check', '/dev/stdin'], { input: '<cluster/>' });
   expect(socket.stderr).toContain('/dev/stdin:1:1: error');
   const check = (input: string): string =>
@@ -43,5 +45,5 @@ test('standard input is read to its end, and no further than a file', async () =
       encoding: 'utf8',
     });
   expect(check('echo "<cluster/>"')).toContain('/dev/stdin:1:1: error');
-  expect(check('cat /dev/zero')).toContain('cannot read /dev/stdin: it has more than 64 MiB');
+  expect(check('cat /dev/zero')).toContain('cannot read /dev/stdin: it is larger than 64 MiB');
 });

@@ -1,4 +1,4 @@
-/** `picket guest` and `picket doctor` on the terminal: what is asked, what is shown, and when nothing is done. */
+/** The requests and output of `picket guest`, and of `picket doctor` for guests. */
 import { expect, test } from 'vitest';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { serve } from '#test/api/serve.ts';
@@ -24,20 +24,20 @@ const REPORT: GuestReport = {
 };
 const DIFF = ['line 1:', '-<cluster config_version="9">', '+<cluster config_version="10">'];
 
-test('guest add shows what was found and the change, and puts just that in force', async () => {
+test('guest add shows its findings and the change, and applies exactly that change', async () => {
   const { socketPath, cluster } = await serve();
   cluster.guestAddResult = { ...cluster.guestAddResult, report: REPORT, diff: DIFF, digest: 'd1' };
   const args = ['guest', 'add', 'web0', '--disk-drbd', 'r0', '--domain', 'first', '--set', 'a=b=c', '--yes'];
   const ran = await runCli('picket', args, { socket: socketPath });
   expect(ran).toMatchObject({ code: 0, stderr: '' });
   expect(ran.stdout).toBe(`web0 runs on node1
-  node1: can run and migrate there
-  node2: can't run there
+  node1: can run on and migrate to this node
+  node2: cannot run on this node
     error: there is no bridge br0
       make the bridge br0
 cluster.xml:
 ${DIFF.join('\n')}
-version 10 is in force
+version 10 is active
 `);
   const wanted = { kind: 'guest-add', name: 'web0', drbd: ['r0'], domain: 'first', attributes: { a: 'b=c' } };
   expect(cluster.told).toMatchObject([
@@ -48,31 +48,31 @@ version 10 is in force
 
 test.each([
   [['--dry-run'], 0, ''],
-  [[], 2, 'picket: there is no terminal to ask at; --yes goes on without asking\n'],
-])('guest add %j only looks', async (args, code, stderr) => {
+  [[], 2, 'picket: cannot ask for confirmation without a terminal. Use --yes to continue\n'],
+])('guest add %j changes nothing', async (args, code, stderr) => {
   const { socketPath, cluster } = await serve();
   const ran = await runCli('picket', ['guest', 'add', 'web0', ...args], { socket: socketPath });
   expect(ran).toMatchObject({ code, stderr });
   expect(cluster.told).toMatchObject([{ kind: 'guest-add', dryRun: true }]);
 });
 
-test('guest add says why not', async () => {
+test('guest add reports why it was refused', async () => {
   const { socketPath, cluster } = await serve();
   const problems = ['node2: there is no bridge br0 (make the bridge br0)'];
   const refused = {
     ok: false,
     code: 'INVAL',
-    message: 'web0 is not added; --force adds it all the same',
+    message: 'web0 was not added; use --force to add it anyway',
     problems,
   } as const;
   cluster.guestAddResult = { ...cluster.guestAddResult, ...refused, report: REPORT };
   const ran = await runCli('picket', ['guest', 'add', 'web0', '--yes'], { socket: socketPath });
   expect(ran.code).toBe(1);
-  expect(ran.stderr).toBe(`${problems[0]}\npicket: web0 is not added; --force adds it all the same\n`);
+  expect(ran.stderr).toBe(`${problems[0]}\npicket: web0 was not added; use --force to add it anyway\n`);
   expect(cluster.told).toHaveLength(1);
 });
 
-test("libvirt's hook is told by exit codes: yes, no, nobody there", async () => {
+test('the exit code for the libvirt hook distinguishes allowed, denied and no daemon', async () => {
   const { socketPath } = await serve();
   const ask = async (socket: string, ...words: readonly string[]): Promise<number | null> =>
     (await runCli('picket', ['guest', 'may-start', ...words], { socket })).code;
@@ -82,7 +82,7 @@ test("libvirt's hook is told by exit codes: yes, no, nobody there", async () => 
   expect(await ask(`${socketPath}.none`, 'mine')).toBe(3);
 });
 
-test('guest list, and doctor for managed guests, with an exit code of what was found', async () => {
+test('guest list shows all guests, and doctor checks the managed ones and exits with 1 on findings', async () => {
   const { socketPath, cluster } = await serve();
   cluster.guestsResult = {
     nodes: [
@@ -97,9 +97,9 @@ test('guest list, and doctor for managed guests, with an exit code of what was f
   };
   const listed = await runCli('picket', ['guest', 'list'], { socket: socketPath });
   expect(listed.code).toBe(0);
-  expect(listed.stdout).toBe(`Guest  Service  Runs on  Known on  Could run on
-web0   -        node1    node1     node1
-db0    vm:db0   -        -         node1
+  expect(listed.stdout).toBe(`Guest  Service  Running on  Defined on  Can run on
+web0   -        node1       node1       node1
+db0    vm:db0   -           -           node1
 `);
   const doctor = await runCli('picket', ['doctor'], { socket: socketPath });
   expect(doctor.code).toBe(1);

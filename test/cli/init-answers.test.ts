@@ -1,4 +1,4 @@
-/** What `picket init` asks, finds and refuses, with hosts and devices that answer as told. */
+/** What `picket init` asks for, detects and rejects, using fake hosts and devices. */
 import { expect, test } from 'vitest';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { type GatherDeps, gatherAnswers, gatherHosts } from '#src/apps/cli/setup/gather.ts';
@@ -15,7 +15,7 @@ const N1 = look('n1', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24'], {
 });
 const OWN: SetupHost = { name: 'n1', ips: [], reach: undefined, look: N1, shell: undefined };
 
-/** Answers of n2 to the script that looks around, by the name or address under which it is reached. */
+/** The output of the inventory script on n2. */
 const TOLD = `== name\nn2\n== user\n0\n== interfaces
 [{"ifname":"eth0","flags":[],"addr_info":[{"local":"10.0.0.2","prefixlen":24}]},{"ifname":"eth1","flags":[],"addr_info":[{"local":"10.1.0.2","prefixlen":24}]}]
 == gateway\n10.0.0.254\n== program\n/usr/bin/picketd\n`;
@@ -38,7 +38,7 @@ async function answer(options: InitOptions, asker?: Asker, right = 'good'): Prom
     readSecret: async (path) => SECRETS[path] ?? '',
     tryBmc: async (_node, { password }) => ({
       ok: password === right,
-      why: 'the BMC refuses the password',
+      why: 'the BMC rejected the password',
       power: 'on',
       right: 'yes',
       privilege: 'OPERATOR',
@@ -47,7 +47,7 @@ async function answer(options: InitOptions, asker?: Asker, right = 'good'): Prom
   return gatherAnswers(options, await gatherHosts(options, OWN, deps), deps);
 }
 
-test('with an address and a login for the controllers all else is found', async () => {
+test('everything except the peer address and the BMC credentials is detected', async () => {
   const found = await answer({
     node: ['10.0.0.2'],
     bmc: ['n2=10.9.0.2'],
@@ -76,7 +76,7 @@ test('with an address and a login for the controllers all else is found', async 
   });
 });
 
-test('without a terminal all that is missing is named at once', async () => {
+test('without a terminal, all missing options are listed together', async () => {
   await expect(answer({})).rejects.toThrow(
     'missing: --node ADDRESS of the other host, --bmc-user USER, --bmc-password-file FILE, --yes',
   );
@@ -86,46 +86,50 @@ test('without a terminal all that is missing is named at once', async () => {
 });
 
 test.each<[string, InitOptions, string]>([
-  ['a host that is called otherwise', { node: ['n3=10.0.0.2'] }, 'the host at 10.0.0.2 is called n2, not n3'],
-  ['an address that none is', { node: ['n2=10.0.0.256'] }, '--node: "10.0.0.256" is no IP address'],
+  ['a host with a different name', { node: ['n3=10.0.0.2'] }, 'the host at 10.0.0.2 is named n2, not n3'],
+  ['an invalid address', { node: ['n2=10.0.0.256'] }, '--node: "10.0.0.256" is not an IP address'],
   [
-    'a host that does not let root in',
+    'a host that denies the root login',
     { node: ['10.0.0.7'] },
-    'Permission denied (publickey). Write --node NAME=ADDRESS',
+    'Permission denied (publickey). Use --node NAME=ADDRESS',
   ],
   [
-    'a controller of nobody',
+    'a BMC without a node name',
     { node: ['n2'], bmc: ['10.9.0.2'] },
-    '--bmc takes NODE=ADDRESS with one of n1, n2',
+    '--bmc requires NODE=ADDRESS, where NODE is one of n1, n2',
   ],
   [
-    'one controller for both',
+    'one BMC for both nodes',
     { node: ['n2'], bmc: ['n2=10.9.0.1'], bmcUser: ['a'], bmcPasswordFile: ['/root/a'], yes: true },
     '10.9.0.1 is the BMC of n1, not of n2',
   ],
-  ['watchdogs of two', { node: ['n2'], watchdog: true }, 'that takes a --witness on a third host'],
+  [
+    'watchdog fencing with two nodes',
+    { node: ['n2'], watchdog: true },
+    'also needs a --witness on a third host',
+  ],
 ])('%s is refused', async (_what, options, words) => {
   await expect(answer(options)).rejects.toThrow(words);
 });
 
-test('nothing is invented where nothing can switch the nodes off', async () => {
+test('no fence device is configured with --no-fencing', async () => {
   const found = await answer({ node: ['n2=10.0.0.2'], fencing: false, yes: true, ping: false });
-  // n1 tells of a controller, which is of no use without a login.
+  // n1 reports a BMC, which is unusable without credentials.
   expect(found.nodes.map(({ bmc }) => bmc)).toEqual([undefined, undefined]);
   expect(found.ping).toBeUndefined();
 });
 
-test('a person is asked for the rest, again where an answer is wrong, and a controller is tried at once', async () => {
+test('prompts for the rest, repeats a prompt after an invalid answer, and tests each BMC immediately', async () => {
   const asker = dialog(
-    ['Name or address of the other host', ''],
-    ['Name or address of the other host', 'n2'],
+    ['Name or address of the second host', ''],
+    ['Name or address of the second host', 'n2'],
     ['Another host', 'n2'],
     ['Another host', ''],
-    ['Networks for heartbeats', 'eth1'],
+    ['Heartbeat networks', 'eth1'],
     ["Address of n1's BMC", ''],
     ['user', ''],
     ['password', 'bad'],
-    ['Keep it', ''],
+    ['Keep these settings', ''],
     ["Address of n1's BMC", ''],
     ['user', 'picket'],
     ['password', 'good'],
@@ -133,8 +137,8 @@ test('a person is asked for the rest, again where an answer is wrong, and a cont
     ["Address of n2's BMC", '10.9.0.2'],
     ['user', ''],
     ['password', ''],
-    ['A router', '-'],
-    ['Name of the cluster', 'shop'],
+    ['Router', '-'],
+    ['Cluster name', 'shop'],
   );
   const found = await answer({}, asker);
   expect(asker.left()).toEqual([]);
@@ -144,18 +148,18 @@ test('a person is asked for the rest, again where an answer is wrong, and a cont
     { ...login, ip: '10.9.0.1' },
     { ...login, ip: '10.9.0.2' },
   ]);
-  expect(asker.said.join('\n')).toContain('n2 is here already');
-  expect(asker.said.join('\n')).toContain('the BMC refuses the password');
+  expect(asker.said.join('\n')).toContain('n2 was already added');
+  expect(asker.said.join('\n')).toContain('the BMC rejected the password');
 });
 
-test('a host that ssh does not reach is described by a person', async () => {
+test('prompts for the details of a host that SSH cannot reach', async () => {
   const asker = dialog(
     ['Its name', 'n 3'],
     ['Its name', 'n3'],
     ["Address of n3's BMC", '-'],
-    ['Go on', 'y'],
-    ['A router', ''],
-    ['Name of the cluster', ''],
+    ['Continue', 'y'],
+    ['Router', ''],
+    ['Cluster name', ''],
   );
   const found = await answer(
     { node: ['10.0.0.3'], bmcUser: ['a'], bmcPasswordFile: ['/root/a'] },

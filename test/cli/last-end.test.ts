@@ -1,4 +1,4 @@
-/** What is said of a daemon that does not run, from what `systemctl show` prints. */
+/** The description of a stopped daemon, derived from the output of `systemctl show`. */
 import { expect, test } from 'vitest';
 import { lastEnd } from '#src/apps/cli/doctor/host.ts';
 
@@ -6,28 +6,28 @@ const AT = 'Fri 2026-12-25 03:10:20 UTC';
 
 test.each([
   [AT, 1, 0, `It was stopped on ${AT}`],
-  [AT, 1, 78, `It has not run since ${AT}, and last ended with exit code 78`],
-  [AT, 2, 9, `It was ended by signal 9 on ${AT}`],
-  [AT, 1, 214, expect.stringMatching(/refused it real-time scheduling .*CPUSchedulingPolicy=other/)],
+  [AT, 1, 78, `It has not run since ${AT}, and last exited with code 78`],
+  [AT, 2, 9, `It was killed by signal 9 on ${AT}`],
+  [AT, 1, 214, expect.stringMatching(/denied it real-time scheduling .*CPUSchedulingPolicy=other/)],
   ['', 0, 0, undefined],
   ['n/a', 0, 0, undefined],
-])('ended "%s" with code %i and status %i', async (at, code, status, said) => {
+])('exited at "%s" with code %i and status %i', async (at, code, status, said) => {
   const stdout = `ExecMainExitTimestamp=${at}\nExecMainCode=${code}\nExecMainStatus=${status}\nActiveExitTimestamp=${at}\n`;
   expect(await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) })).toEqual(said);
 });
 
-test('one that has failed to start ever since the boot is not dated by its last try', async () => {
+test('a daemon that has failed to start since boot is not dated by its last attempt', async () => {
   const stdout = `ExecMainExitTimestamp=${AT}\nExecMainCode=1\nExecMainStatus=1\nActiveExitTimestamp=\n`;
   const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
-  expect(said).toMatch(/^It has not run since this host was started, /);
+  expect(said).toMatch(/^It has not run since this host booted, /);
 });
 
-test('so also in the moment of another try', async () => {
+test('the time of the last run is also reported during a start attempt', async () => {
   const stdout = `NRestarts=7\nExecMainExitTimestamp=\nExecMainCode=0\nActiveExitTimestamp=${AT}\n`;
   const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
   expect(said).toBe(`It has not run since ${AT}`);
 });
 
-test('nothing is said on a host without systemd', async () => {
+test('nothing is reported on a host without systemd', async () => {
   expect(await lastEnd({ run: async () => ({ kind: 'not-started', reason: 'not found' }) })).toBeUndefined();
 });

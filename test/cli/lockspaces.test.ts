@@ -1,4 +1,4 @@
-/** What `picket status` says of the file systems and volume groups that several nodes use. */
+/** The lockspaces of shared file systems and volume groups in `picket status`. */
 import { expect, test } from 'vitest';
 import type { LockspaceStatus } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
@@ -20,7 +20,7 @@ const blocked: LockspaceStatus = {
   nodes: ['node2'],
   waitsFor: ['node1'],
   since: NOW - 12_000,
-  why: 'node1 may still have it',
+  why: 'node1 may still be using it',
 };
 
 /** The lines of `picket status` about lockspaces. */
@@ -34,18 +34,18 @@ async function linesOn(...lockspaces: readonly LockspaceStatus[]): Promise<reado
   return lines.slice(first, end === -1 ? undefined : end);
 }
 
-test('status has one line for all lockspaces while they run, and nothing where there are none', async () => {
+test('status shows running lockspaces on one line, and nothing if there are none', async () => {
   expect(await linesOn(running('images'), running('lvm_vg0'))).toEqual([
     'Lockspaces:  2 running (images, lvm_vg0)',
   ]);
   expect(await linesOn()).toEqual([]);
 });
 
-test('status says who holds a lockspace up, and since when', async () => {
+test('status shows which node blocks a lockspace, and since when', async () => {
   expect(await linesOn(blocked, running('lvm_vg0'))).toEqual([
     'Lockspaces',
     '  Lockspace  State    Nodes         Since                  Why',
-    '  images     blocked  node2         02:13:08 (12 s ago)    node1 may still have it',
+    '  images     blocked  node2         02:13:08 (12 s ago)    node1 may still be using it',
     '  lvm_vg0    running  node1, node2  01:13:20 (60 min ago)',
   ]);
 });

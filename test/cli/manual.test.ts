@@ -1,4 +1,4 @@
-/** What is made of the commands' declarations: docs/commands.md, man pages, completion in real shells. */
+/** The files generated from the command declarations: docs/commands.md, man pages and shell completion. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ beforeAll(() => {
     mkdirSync(dirname(`${folder}/${path}`), { recursive: true });
     writeFileSync(`${folder}/${path}`, path.endsWith('.gz') ? gunzipSync(text) : text);
   }
-  // Answers as a running daemon would have it.
+  // This stub responds like a running daemon.
   writeFileSync(
     `${folder}/picket`,
     '#!/bin/sh\n[ "$1" = names ] || exit 1\ncase $2 in nodes) echo n1; echo n2 ;; *) echo service:web; echo vm:db ;; esac\n',
@@ -32,18 +32,18 @@ it('docs/commands.md has the commands and options of the program (vitest run tes
   await expect(referencePage(commandFacts())).toMatchFileSnapshot('../../docs/commands.md');
 });
 
-it.skipIf(!has('groff'))('man pages are in order, and say what the commands do', () => {
+it.skipIf(!has('groff'))('the man pages render without warnings and describe the commands', () => {
   const pages = `${folder}/usr/share/man`;
   const { stdout, stderr } = spawnSync('sh', ['-c', `groff -man -Tascii -P-cbou -ww ${pages}/*/*`], {
     encoding: 'utf8',
   });
   expect(stderr).toBe('');
-  expect(stdout).toContain('picket-fence - cut a node off by its fence devices');
+  expect(stdout).toContain('picket-fence - fence a node, or test its fence devices');
   expect(stdout).toMatch(/-r GROUP \[-n MEMBER\]\n +Relocate GROUP \[to MEMBER\]/);
   expect(stdout).toContain('cluster.xml - configuration of a Picket cluster');
 });
 
-/** Words typed -> what is proposed next; the last word may be a part of one. */
+/** Maps typed text to the expected completions. The last word may be partial. */
 const TYPED: Readonly<Record<string, string>> = {
   'picket rel': 'reload relocate',
   'picket config pu': 'push',
@@ -57,7 +57,7 @@ const TYPED: Readonly<Record<string, string>> = {
 };
 const LINES = Object.keys(TYPED);
 
-/** What a shell prints for all lines: one line each, its proposals in any order. */
+/** Parses a shell's output, which has one line of completions in any order for each typed line. */
 function proposals(command: readonly string[], input = ''): Readonly<Record<string, string>> {
   const [file = '', ...words] = command;
   const env = { PATH: `${folder}:/usr/bin:/bin`, HOME: folder, LC_ALL: 'C.UTF-8' };
@@ -66,16 +66,16 @@ function proposals(command: readonly string[], input = ''): Readonly<Record<stri
   return Object.fromEntries(LINES.map((line, index) => [line, said[index] ?? '']));
 }
 
-it.skipIf(!has('fish'))('fish proposes commands, options, and names of the running cluster', () => {
+it.skipIf(!has('fish'))('fish completes commands, options, nodes and services', () => {
   const each = LINES.map((line) => `echo (complete -C "${line}" | string replace -r '\\t.*' '')`);
   const script = [`source ${folder}/usr/share/fish/vendor_completions.d/picket.fish`, ...each].join('\n');
   expect(proposals(['fish', '--no-config', '-c', script])).toEqual(TYPED);
 });
 
 const BASH_COMPLETION = '/usr/share/bash-completion/bash_completion';
-it.skipIf(!existsSync(BASH_COMPLETION))('bash does, too', () => {
+it.skipIf(!existsSync(BASH_COMPLETION))('bash completes commands, options, nodes and services', () => {
   const each = LINES.map((line) => {
-    // As readline splits them: a colon is a word of its own.
+    // Readline treats a colon as a separate word.
     const words = [...(line.match(/[^\s:]+|:/g) ?? []), ...(line.endsWith(' ') ? [''] : [])];
     const typed = `COMP_LINE='${line}' COMP_POINT=${line.length} COMP_CWORD=${words.length - 1}`;
     return `${typed}; COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); _picket; echo "\${COMPREPLY[*]}"`;
@@ -85,10 +85,10 @@ it.skipIf(!existsSync(BASH_COMPLETION))('bash does, too', () => {
   expect(proposals(['bash', '--norc', '-c', script])).toEqual(TYPED);
 });
 
-it.skipIf(!has('zsh'))('and so does zsh', () => {
+it.skipIf(!has('zsh'))('zsh completes commands, options, nodes and services', () => {
   const place = `${folder}/usr/share/zsh/site-functions`;
   const script = `${import.meta.dirname}/completion.zsh`;
-  // It proposes names of files without their folder.
+  // zsh lists file names without their directory.
   expect(proposals(['zsh', '-f', script, place], `${LINES.join('\n')}\n`)).toEqual({
     ...TYPED,
     'picket check /etc/os-rel': 'os-release',

@@ -1,9 +1,9 @@
-/** `picket metrics`: the file for node_exporter is complete, also when the daemon is gone. */
+/** `picket metrics` prints a complete file for node_exporter, even if the daemon is not running. */
 import { expect, test } from 'vitest';
 import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
-test('it prints what the daemon tells', async () => {
+test('prints the metrics of the daemon', async () => {
   const { socketPath } = await serve();
   const { stdout, stderr, code } = await runCli('picket', ['metrics'], { socket: socketPath });
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -11,7 +11,7 @@ test('it prints what the daemon tells', async () => {
   expect(stdout).toMatch(/[^\n]\n$/);
 });
 
-test('without a daemon it says that nobody answers', async () => {
+test('without a daemon, picket_up is 0', async () => {
   const socket = `${await tempFolder()}/control.sock`;
   const { stdout, code } = await runCli('picket', ['metrics'], { socket });
   expect(code).toBe(0);

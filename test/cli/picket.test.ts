@@ -1,4 +1,4 @@
-/** What an administrator gets from `picket`: the real executable against a daemon's socket. */
+/** Runs the real `picket` executable against a control socket. */
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
@@ -6,7 +6,7 @@ import { healthy, NOW, service, wounded } from '#test/api/sample-status.ts';
 import { serve, tempFolder } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
-test('status shows what is waited for and what is wrong before anything else', async () => {
+test('status shows waits and problems first', async () => {
   const { socketPath } = await serve({ cluster: memoryCluster(wounded()) });
   const { code, stdout, stderr } = await runCli('picket', ['status'], { socket: socketPath });
   expect(stderr).toBe('');
@@ -19,14 +19,14 @@ test('status shows what is waited for and what is wrong before anything else', a
   expect(stdout).toMatch(/service:db +owner lost +node2/);
 });
 
-test('status of a healthy cluster says so and is not coloured in a pipe', async () => {
+test('status of a healthy cluster has no colors in a pipe', async () => {
   const { socketPath } = await serve();
   const { stdout } = await runCli('picket', ['status'], { socket: socketPath });
   await expect(stdout).toMatchFileSnapshot('golden/status-healthy.txt');
   expect(stdout).not.toContain('\x1b');
 });
 
-test('status says what of a running service is down, how, and why', async () => {
+test('status shows which resources of a running service are down, and why', async () => {
   const partial = [
     { resource: 'ip:10.0.0.80', state: 'stopped', why: 'no carrier' },
     { resource: 'script:stats', state: 'may-run', why: 'its stop timed out' },
@@ -35,13 +35,13 @@ test('status says what of a running service is down, how, and why', async () => 
   const { socketPath } = await serve({ cluster: memoryCluster(healthy({ services })) });
   const { stdout } = await runCli('picket', ['status'], { socket: socketPath, env: { COLUMNS: '200' } });
   expect(stdout).toMatch(
-    /service:web +started \[partial\] +node1 .*ip:10.0.0.80 is stopped \(no carrier\), script:stats may run \(its stop timed out\)\n/,
+    /service:web +started \[partial\] +node1 .*ip:10.0.0.80 is stopped \(no carrier\), script:stats may still be running \(its stop timed out\)\n/,
   );
-  // What needs a look comes first.
+  // Services that need attention come first.
   expect(stdout.indexOf('service:web')).toBeLessThan(stdout.indexOf('service:well'));
 });
 
-test('status says how far a migration is, and where one has failed', async () => {
+test('status shows migration progress and failed migrations', async () => {
   const migration = { to: 'node2', by: 'operator', since: NOW, percent: 43.9, words: '1 GiB left' } as const;
   const services = [
     service('vm:a', { state: 'migrating', why: 'operator: migrate', migration }),
@@ -63,7 +63,7 @@ test('status wraps long reasons at the width of the terminal', async () => {
   for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(100);
 });
 
-test('words that come from agents cannot steer the terminal', async () => {
+test('agent output cannot inject terminal escape sequences', async () => {
   const evil = healthy({
     services: [service('service:x', { state: 'failed', why: 'bad\x1b[2Jthing\nsecond' })],
   });
@@ -84,7 +84,7 @@ test('status --json is the whole document', async () => {
   expect(JSON.parse(stdout)).toEqual(healthy());
 });
 
-test('status --watch draws again and again, with what is new', async () => {
+test('status --watch refreshes with new data', async () => {
   const { socketPath, cluster } = await serve();
   const { stdout } = await runCli('picket', ['status', '--watch'], {
     socket: socketPath,
@@ -111,7 +111,7 @@ test('status --all shows a thousand services', async () => {
   expect(stdout).toContain('Services: 999 started, 1 failed');
 });
 
-test('an order says how it ended, shows progress, and reaches the cluster whole', async () => {
+test('a command is sent with all its arguments, and shows its progress and result', async () => {
   const { socketPath, cluster } = await serve();
   const event = (id: string, message: string): Omit<ClusterEvent, 'sequence'> => ({
     at: 1,
@@ -122,7 +122,7 @@ test('an order says how it ended, shows progress, and reaches the cluster whole'
   cluster.outcome = async () => {
     cluster.emit(event('service:other', 'not of interest'));
     cluster.emit(event('service:web', 'service:web: fs started'));
-    // The stream and the answer are two connections: the answer waits until a follower was served.
+    // The stream and the response use separate connections, so the response is delayed until the events are sent.
     await new Promise((resolve) => setImmediate(resolve));
     return { code: 'SUCCESS', message: 'service:web is now running on node2', owner: 'node2' };
   };
@@ -137,7 +137,7 @@ test('an order says how it ended, shows progress, and reaches the cluster whole'
   expect(code).toBe(0);
 });
 
-test('a migration ends where the guest runs: what is cleaned up behind it is not shown', async () => {
+test('the cleanup on the source node is not shown after a migration', async () => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = async () => {
     const about = { at: 1, service: 'vm:web' };
@@ -150,7 +150,7 @@ test('a migration ends where the guest runs: what is cleaned up behind it is not
   expect(stderr).not.toContain('stop of vm:web');
 });
 
-test('a refused order is exit code 1 and the reason in one line', async () => {
+test('a refused command exits with 1 and prints the reason on one line', async () => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = () => ({
     code: 'FROZEN',
@@ -172,7 +172,7 @@ test('a refused order is exit code 1 and the reason in one line', async () => {
   });
 });
 
-test('enabling what already runs is fine', async () => {
+test('enabling a running service succeeds', async () => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = () => ({
     code: 'RUN',
@@ -182,17 +182,17 @@ test('enabling what already runs is fine', async () => {
   expect(await runCli('picket', ['enable', 'web'], { socket: socketPath })).toMatchObject({ code: 0 });
 });
 
-test.each(['repair', 'convalesce'])('%s starts what is down of a running service', async (verb) => {
+test.each(['repair', 'convalesce'])('%s starts the stopped resources of a running service', async (verb) => {
   const { socketPath, cluster } = await serve();
   expect(await runCli('picket', [verb, 'web'], { socket: socketPath })).toMatchObject({ code: 0 });
   expect(cluster.told).toMatchObject([{ verb: 'convalesce', service: 'service:web' }]);
 });
 
-test('reload shows what is wrong in the new file', async () => {
+test('reload shows the errors in the new file', async () => {
   const { socketPath, cluster } = await serve();
   expect(await runCli('picket', ['reload'], { socket: socketPath })).toMatchObject({
     code: 0,
-    stdout: 'configuration 10 is in force\n',
+    stdout: 'version 10 is active\n',
   });
   expect(await runCli('picket', ['reload', '--no-wait'], { socket: socketPath })).toMatchObject({ code: 0 });
   expect(cluster.told).toEqual([true, false].map((wait) => ({ kind: 'reload', wait })));
@@ -208,9 +208,9 @@ test('reload shows what is wrong in the new file', async () => {
   });
 });
 
-test('without a daemon: one line with the way out, exit code 1, also as JSON', async () => {
+test('without a daemon, commands print one line with the remedy and exit with 1, also with --json', async () => {
   const socket = `${await tempFolder()}/control.sock`;
-  const line = `picketd is not running on this host (no answer at ${socket}). Start it: systemctl start picket; if it ends again: journalctl -u picket`;
+  const line = `picketd is not running on this host (cannot connect to ${socket}). Start it with systemctl start picket; if it exits again, check journalctl -u picket`;
   for (const args of [
     ['status'],
     ['enable', 'web'],
@@ -229,7 +229,7 @@ test('without a daemon: one line with the way out, exit code 1, also as JSON', a
   expect(JSON.parse(json.stdout)).toEqual({ ok: false, kind: 'no-daemon', error: line });
 });
 
-test('a socket path that cannot be one is told as that, never as a stack trace', async () => {
+test('an invalid socket path is reported without a stack trace', async () => {
   for (const socket of ['/etc/passwd', '/nowhere/at/all', `/tmp/${'x'.repeat(300)}`, '/']) {
     const { code, stderr } = await runCli('picket', ['status'], { socket });
     expect(code).toBe(1);
@@ -246,7 +246,7 @@ test.each([
   [['events', '--after', 'x']],
   [['fence', 'node2', '--off', '--reboot']],
   [[]],
-])('wrong usage %j is exit code 2 with a word on standard error', async (args) => {
+])('usage error %j exits with 2 and prints to standard error', async (args) => {
   const { code, stdout, stderr } = await runCli('picket', args, { socket: '/nowhere' });
   expect(code).toBe(2);
   expect(stdout).toBe('');
@@ -270,7 +270,7 @@ test.each(
   expect(stdout).toContain('--json');
 });
 
-test('a reader that leaves early is no error', async () => {
+test('a closed output pipe is not an error', async () => {
   const services = Array.from({ length: 5000 }, (_, index) => service(`service:s${index}`));
   const { socketPath } = await serve({ cluster: memoryCluster(healthy({ services })) });
   const command = `"${process.cwd()}/bin/picket" status --all | head -1; exit 0`;
@@ -280,7 +280,7 @@ test('a reader that leaves early is no error', async () => {
 });
 
 test.runIf(process.getuid?.() === 0)(
-  'who may not command may still look, and is told how to get in',
+  'an unprivileged user can read the status, and a denied command explains how to get access',
   async () => {
     const { chmodSync, symlinkSync } = await import('node:fs');
     const write = await serve();
@@ -294,7 +294,7 @@ test.runIf(process.getuid?.() === 0)(
     expect(look).toMatchObject({ code: 0, stderr: '' });
     const command = await runCli('picket', ['disable', 'web'], user);
     expect(command.code).toBe(1);
-    expect(command.stderr).toContain('run as root or join group picket');
+    expect(command.stderr).toContain('run as root or join the group picket');
     const old = await runCli('clusvcadm', ['-d', 'web'], user);
     expect(old).toMatchObject({
       code: 238,
@@ -304,7 +304,7 @@ test.runIf(process.getuid?.() === 0)(
   },
 );
 
-test('fences tells each fence in full, the newest first, of one node if asked', async () => {
+test('fences shows each fence in full, newest first, optionally for one node', async () => {
   const document = healthy({
     fences: [
       ...wounded().fences,
@@ -315,7 +315,7 @@ test('fences tells each fence in full, the newest first, of one node if asked', 
         by: 'node2',
         method: 'pdu',
         device: 'pdu-a',
-        why: 'an operator asked',
+        why: 'requested by an operator',
         asked: true,
         agentMs: 900,
         began: NOW - 86_400_000,
@@ -333,7 +333,7 @@ test('fences tells each fence in full, the newest first, of one node if asked', 
   expect(JSON.parse(one.stdout)).toEqual([document.fences[1]]);
   const none = await runCli('picket', ['fences', 'node9'], { socket: socketPath });
   expect(none.code).toBe(1);
-  expect(none.stderr).toContain('there is no node node9; the nodes of this cluster are node1, node2');
+  expect(none.stderr).toContain('unknown node node9. The cluster nodes are node1, node2');
 });
 
 test.each<readonly [program: 'picket' | 'fence_node', args: readonly string[], told: object]>([
@@ -345,7 +345,7 @@ test.each<readonly [program: 'picket' | 'fence_node', args: readonly string[], t
   ['picket', ['fence', 'Node2', '--test'], { kind: 'fence-test', node: 'node2' }],
   ['picket', ['confirm-down', 'Node2', '--yes'], { kind: 'confirm-down', node: 'node2' }],
   ['fence_node', ['Node2'], { kind: 'fence', node: 'node2' }],
-])('%s %j means the node whatever the case of its name', async (program, args, told) => {
+])('%s %j ignores the case of the node name', async (program, args, told) => {
   const cluster = memoryCluster(healthy());
   const { socketPath } = await serve({ cluster });
   await runCli(program, [...args], { socket: socketPath });

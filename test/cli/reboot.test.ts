@@ -1,4 +1,4 @@
-/** `picket reboot`: what reaches the daemon, what is waited for, and how each end of it reads. */
+/** `picket reboot`: the request, the wait, and the output for each outcome. */
 import { expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus } from '#src/api/types/status.ts';
@@ -9,12 +9,12 @@ import { runCli } from './run-cli.ts';
 const ENV = { SUDO_USER: 'erika' };
 const TAKEN: CommandResult = {
   code: 'SUCCESS',
-  message: 'node2 is in standby: service:web moves away; it reboots when it is empty',
+  message: 'node2 is in standby: moving service:web; it will reboot once it has no services',
   owner: null,
 };
 const WORD = { who: 'erika', since: NOW };
 
-/** The daemon takes the order; from then on node 2 is as given. */
+/** The daemon accepts the command, and then reports node 2 with the given changes. */
 async function servedWith(after: Partial<NodeStatus>): Promise<Served> {
   const served = await serve();
   served.cluster.outcome = () => {
@@ -24,7 +24,7 @@ async function servedWith(after: Partial<NodeStatus>): Promise<Served> {
   return served;
 }
 
-test('waits until the node is back, and says where everything is', async () => {
+test('waits until the node has rejoined, and shows where its services are', async () => {
   const { socketPath, cluster } = await servedWith({ since: NOW + 60_000 });
   const services = healthy().services.map((one) => ({ ...one, owner: 'node2' }));
   cluster.document = healthy({ services });
@@ -35,12 +35,12 @@ test('waits until the node is back, and says where everything is', async () => {
   expect(cluster.told).toEqual([{ kind: 'restrict', ...told }]);
   expect(ran).toMatchObject({ code: 0, stderr: `${TAKEN.message}\n` });
   const [first, ...lines] = ran.stdout.trimEnd().split('\n');
-  expect(first).toBe('node2 is back, and takes services again');
+  expect(first).toBe('node2 has rejoined and can run services again');
   for (const id of had) expect(lines.some((line) => line.startsWith(`  ${id} `))).toBe(true);
-  expect(lines.at(-1)).toContain('picket migrate|relocate SERVICE node2');
+  expect(lines.at(-1)).toContain('picket move SERVICE node2');
 });
 
-test('does not take the member of before for the one that is back', async () => {
+test('does not treat the node as rejoined before it has rebooted', async () => {
   const { socketPath } = await servedWith({ reboot: { ...WORD, failed: null }, standby: WORD });
   const args = ['reboot', 'node2', '--timeout', '2s', '--json'];
   const ran = await runCli('picket', args, { socket: socketPath });
@@ -51,37 +51,37 @@ test('does not take the member of before for the one that is back', async () => 
   });
 });
 
-test('a reboot that is called off is exit code 1', async () => {
+test('a canceled reboot exits with 1', async () => {
   const { socketPath } = await servedWith({});
   const ran = await runCli('picket', ['reboot', 'node2', '-q'], { socket: socketPath });
   expect(ran).toEqual({
     code: 1,
     stdout: '',
-    stderr: 'picket: node2 is not rebooted: that has been called off\n',
+    stderr: 'picket: node2 did not reboot because the reboot was canceled\n',
   });
 });
 
-test('a standby of before stays, and is named', async () => {
+test('an earlier standby remains and is reported', async () => {
   const { socketPath } = await servedWith({ since: NOW + 60_000, standby: { ...WORD, who: 'kurt' } });
   const ran = await runCli('picket', ['reboot', 'node2', '-q'], { socket: socketPath });
   expect(ran).toMatchObject({ code: 0, stderr: '' });
   expect(ran.stdout).toContain(
-    'node2 is back, and stays in standby as before (by kurt): picket online node2',
+    'node2 has rejoined and is still in standby (requested by kurt). To end standby, run: picket online node2',
   );
 });
 
-test('what came to nothing on the way is exit code 1, with the reason and the way out', async () => {
+test('a failed reboot exits with 1 and shows the cause and the remedy', async () => {
   const failed = '"systemctl reboot" failed: Access denied';
   const { socketPath } = await servedWith({ reboot: { ...WORD, failed }, standby: WORD });
   const ran = await runCli('picket', ['reboot', 'node2', '-q'], { socket: socketPath });
   expect(ran).toEqual({
     code: 1,
     stdout: '',
-    stderr: `picket: node2 is not rebooted: ${failed}. To try again: picket reboot node2\n`,
+    stderr: `picket: node2 could not be rebooted: ${failed}. To retry, run: picket reboot node2\n`,
   });
 });
 
-test('on the node itself it ends when the daemon does', async () => {
+test('on the rebooting node, the command exits when the daemon does', async () => {
   const served = await serve();
   served.cluster.outcome = () => {
     const going = node(1, { reboot: { ...WORD, failed: null }, standby: WORD });
@@ -91,12 +91,12 @@ test('on the node itself it ends when the daemon does', async () => {
   };
   const ran = await runCli('picket', ['reboot', 'node1'], { socket: served.socketPath });
   expect(ran.code).toBe(0);
-  expect(ran.stdout).toBe('node1 goes down; it is back in service by itself: picket status\n');
+  expect(ran.stdout).toBe('node1 is rebooting and will rejoin automatically. Check with: picket status\n');
 });
 
-test('--no-wait comes back with the word', async () => {
+test('--no-wait returns once the command is accepted', async () => {
   const { socketPath, cluster } = await serve();
-  const message = 'node2 is in standby: service:web moves away; it reboots when it is empty';
+  const message = 'node2 is in standby: moving service:web; it will reboot once it has no services';
   cluster.outcome = () => ({ code: 'SUCCESS', message, owner: null });
   const ran = await runCli('picket', ['reboot', 'node2', '--no-wait'], { socket: socketPath });
   expect(ran).toEqual({ code: 0, stdout: `${message}\n`, stderr: '' });
@@ -104,24 +104,24 @@ test('--no-wait comes back with the word', async () => {
 });
 
 test.each([[[]], [['node2', '--timeout', 'soon']], [['node2', '--timeout', '0']]])(
-  'picket reboot %j is wrong usage',
+  'picket reboot %j is a usage error',
   async (args) => {
     const { socketPath } = await serve();
     expect((await runCli('picket', ['reboot', ...args], { socket: socketPath })).code).toBe(2);
   },
 );
 
-test('status tells a reboot that is under way from one that came to nothing', async () => {
+test('status distinguishes a reboot in progress from a failed one', async () => {
   const { socketPath, cluster } = await serve();
   const why = async (more: Partial<NodeStatus>): Promise<string> => {
     cluster.document = healthy({ nodes: [node(1), node(2, { standby: WORD, ...more })] });
     return (await runCli('picket', ['status'], { socket: socketPath })).stdout;
   };
-  expect(await why({ reboot: { ...WORD, failed: null } })).toMatch(/node2 .*to be rebooted by erika/);
+  expect(await why({ reboot: { ...WORD, failed: null } })).toMatch(/node2 .*reboot requested by erika/);
   expect(await why({ standing: 'left', peer: 'left', reboot: { ...WORD, failed: null } })).toMatch(
-    /node2 +left since .*reboots by erika/,
+    /node2 +left since .*being rebooted by erika/,
   );
   expect(await why({ reboot: { ...WORD, failed: 'so' } })).toMatch(
-    /in standby by erika: picket online node2/,
+    /put in standby by erika \(to end it: picket online node2\)/,
   );
 });

@@ -1,4 +1,4 @@
-/** `picket report` without a daemon: times, the file it writes, and what is left where it can't. */
+/** `picket report` without a daemon: time arguments, the archive, and cleanup after a failure. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -24,9 +24,12 @@ test.each([
   expect(readTime(text, '--from', NOW)).toBe(at);
 });
 
-test.each(['', 'yesterday', '25:00', '2026-02-30', '4', '12:60', '2026-11-1902:00'])('%j is none', (text) => {
-  expect(() => readTime(text, '--from', NOW)).toThrow(/--from .* is no time: write/);
-});
+test.each(['', 'yesterday', '25:00', '2026-02-30', '4', '12:60', '2026-11-1902:00'])(
+  '%j is not a time',
+  (text) => {
+    expect(() => readTime(text, '--from', NOW)).toThrow(/--from .* is not a valid time\. Use/);
+  },
+);
 
 async function bench(): Promise<{
   readonly folder: string;
@@ -42,7 +45,7 @@ async function bench(): Promise<{
   };
 }
 
-test('without a daemon this host alone is in the archive, and it says so', async () => {
+test('without a daemon, the archive covers only this host, and a note explains why', async () => {
   const { folder, report } = await bench();
   const archive = `${folder}/a.tar.gz`;
   expect(await report('-o', archive)).toMatchObject({
@@ -58,7 +61,7 @@ test('without a daemon this host alone is in the archive, and it says so', async
 });
 
 test.runIf(process.getuid?.() === 0)(
-  'a full disk gives a clear error, and nothing is left there',
+  'a full disk produces a clear error and leaves no partial file',
   async () => {
     const { folder, report } = await bench();
     const disk = `${folder}/disk`;
@@ -68,7 +71,7 @@ test.runIf(process.getuid?.() === 0)(
       const ran = await report('--local', '-o', `${disk}/a.tar.gz`);
       expect(ran).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining(`no space left in ${disk} for the report`),
+        stderr: expect.stringContaining(`not enough space in ${disk} for the report`),
       });
       expect(readdirSync(disk)).toEqual([]);
     } finally {

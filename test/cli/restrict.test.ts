@@ -1,4 +1,4 @@
-/** `picket standby|online|lock|unlock|maintenance`: what reaches the daemon, what is printed, how it is shown. */
+/** `picket standby|online|lock|unlock|maintenance`: the requests, their output, and their effect on the status. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { healthy, NOW, node } from '#test/api/sample-status.ts';
@@ -17,7 +17,7 @@ const WORDS: readonly (readonly [args: string, told: object])[] = [
   ['maintenance off', { verb: 'maintenance-off' }],
 ];
 
-test.each(WORDS)('picket %s says it in the name of who asks', async (args, told) => {
+test.each(WORDS)('picket %s sends the name of the requesting user', async (args, told) => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = () => ({ code: 'SUCCESS', message: 'it is done', owner: null });
   const ran = await runCli('picket', args.split(' '), { socket: socketPath, env: ENV });
@@ -26,7 +26,7 @@ test.each(WORDS)('picket %s says it in the name of who asks', async (args, told)
   expect(cluster.told).toEqual([{ kind: 'restrict', who: 'erika', ...told }]);
 });
 
-test('what could not be emptied is exit code 1 and named; --json prints the result', async () => {
+test('a service that cannot be moved is reported with exit code 1, also with --json', async () => {
   const { socketPath, cluster } = await serve();
   const message = 'node2 is in standby; service:a stays (no other node can take it: node1: not a member)';
   cluster.outcome = () => ({ code: 'FAIL', message, owner: null });
@@ -39,13 +39,13 @@ test('what could not be emptied is exit code 1 and named; --json prints the resu
 });
 
 test.each(['maintenance', 'maintenance maybe', 'standby', 'online'])(
-  'picket %s is wrong usage',
+  'picket %s is a usage error',
   async (args) => {
     expect((await runCli('picket', args.split(' '), { socket: '/nowhere' })).code).toBe(2);
   },
 );
 
-test('standby --wait shows what moves, line by line', async () => {
+test('standby --wait prints only the result on standard output', async () => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = async () => {
     const message = 'service:a is stopping on node2: node2 is in standby';
@@ -57,7 +57,7 @@ test('standby --wait shows what moves, line by line', async () => {
   expect(ran.stdout).toBe('node2 is in standby and empty\n');
 });
 
-test('Ctrl-C leaves the wait, and says that the operation goes on', async () => {
+test('Ctrl-C stops waiting and reports that the operation continues', async () => {
   const { socketPath, cluster } = await serve();
   const asked = Promise.withResolvers<void>();
   let done = false;
@@ -79,13 +79,13 @@ test('Ctrl-C leaves the wait, and says that the operation goes on', async () => 
   await asked.promise;
   child.kill('SIGINT');
   expect(await closed).toBe(130);
-  expect(stderr).toBe('left; what was asked for goes on: picket status\n');
+  expect(stderr).toBe('Interrupted. The operation continues in the background; see picket status\n');
   end.resolve();
   await new Promise((resolve) => setImmediate(resolve));
   expect(done).toBe(true);
 });
 
-test('status and clustat show what restricts', async () => {
+test('status and clustat show the active restrictions', async () => {
   const { socketPath, cluster } = await serve();
   const said = { who: 'erika', since: NOW - 60_000 };
   const { view } = healthy();
@@ -109,11 +109,11 @@ test('status and clustat show what restricts', async () => {
   });
   const status = (await runCli('picket', ['status'], { socket: socketPath })).stdout;
   expect(status).toContain(
-    'MAINTENANCE, LOCKED\nnothing new is started: the cluster is in maintenance by erika',
+    'MAINTENANCE, LOCKED\nservice starts are blocked: the cluster is in maintenance by erika',
   );
-  expect(status).toMatch(/node2 +member: in standby by erika: picket online node2/);
-  expect(status).toContain('no redundancy: node2 is in standby by erika since 02:12:20');
-  expect(status).toContain('to end it:  run: picket unlock');
+  expect(status).toMatch(/node2 +member: put in standby by erika \(to end it: picket online node2\)/);
+  expect(status).toContain('no redundancy: node2 in standby (requested by erika) since 02:12:20');
+  expect(status).toContain('Fix:    run: picket unlock');
   const clustat = (await runCli('clustat', [], { socket: socketPath })).stdout;
   expect(clustat).toContain('    2 Online, rgmanager, Standby\n');
   expect(clustat).toContain('    1 Online, Local, rgmanager\n');

@@ -13,9 +13,9 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string;
   readonly uid?: number;
-  /** ms after which it is killed; 30 s without it. */
+  /** The time in ms after which the command is killed. The default is 30 s. */
   readonly deadline?: number;
-  /** Called with all output so far, whenever there is more; true ends the command with SIGTERM. */
+  /** Called with the accumulated output whenever more arrives. Returning true sends SIGTERM. */
   readonly enough?: (stdout: string) => boolean;
 }
 

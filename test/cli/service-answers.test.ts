@@ -1,4 +1,4 @@
-/** What `picket service add` asks, proposes and refuses. */
+/** The prompts, defaults and validation of `picket service add`. */
 import { expect, test } from 'vitest';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { gatherParts, readKind, type ServiceOptions } from '#src/apps/cli/setup/service-options.ts';
@@ -34,7 +34,7 @@ test.each<[string, string, ServiceOptions, Partial<ServiceParts>]>([
     },
   ],
   [
-    'a file system whose device DRBD knows',
+    'a file system on a DRBD device',
     'filesystem',
     { drbd: 'r0', mount: '/data' },
     { drbd: 'r0', fileSystem: { device: '', mountpoint: '/data', type: undefined } },
@@ -44,33 +44,33 @@ test.each<[string, string, ServiceOptions, Partial<ServiceParts>]>([
 });
 
 test.each<[string, string, ServiceOptions, string]>([
-  ['what is missing, all at once', 'web', {}, 'missing: --unit UNIT (apache2, nginx), --yes'],
+  ['all missing options together', 'web', {}, 'missing: --unit UNIT (apache2, nginx), --yes'],
   ['a file system without a device', 'filesystem', { yes: true }, 'missing: --device DEVICE'],
-  ['an address that none is', 'address', { address: '10.0.0' }, '--address: "10.0.0" is no IP address'],
+  ['an invalid address', 'address', { address: '10.0.0' }, '--address: "10.0.0" is not an IP address'],
   [
-    'a mount of nothing',
+    'a mount point without a device',
     'web',
     { unit: 'nginx', mount: '/srv' },
-    '--mount needs the --device or the --drbd resource',
+    '--mount requires --device or --drbd',
   ],
   [
-    'a kind that there is not',
+    'an unknown kind',
     'webserver',
     {},
-    '"webserver" is no kind of service: address, filesystem, web, database, guest',
+    'unknown kind of service "webserver". Choose from: address, filesystem, web, database, guest',
   ],
 ])('refused: %s', async (_what, word, options, words) => {
   await expect(gather(word, options)).rejects.toThrow(words);
 });
 
-test('a person gets proposals, and is asked again after a slip', async () => {
+test('prompts offer defaults and are repeated after an invalid answer', async () => {
   const asker = dialog(
-    ['Unit of systemd', 'ngin'],
-    ['Unit of systemd', 'nginx'],
-    ['Device that all nodes see', 'sdb'],
-    ['Device that all nodes see', 'UUID=0a-1'],
-    ['mounted at', ''],
-    ['Address for clients', '10.0.0.80'],
+    ['systemd unit', 'ngin'],
+    ['systemd unit', 'nginx'],
+    ['Shared device', 'sdb'],
+    ['Shared device', 'UUID=0a-1'],
+    ['mount point', ''],
+    ['Floating IP address', '10.0.0.80'],
   );
   expect(await gather('web', {}, asker)).toEqual({
     drbd: undefined,

@@ -1,4 +1,4 @@
-/** Which service a name without a type means. */
+/** Resolves a service name that has no type prefix. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
@@ -9,7 +9,7 @@ async function restart(service: string, there: readonly string[]): Promise<strin
     service: async ({ service: id }: ServiceCommand) =>
       there.includes(id)
         ? { code: 'SUCCESS', message: 'restarted', owner: null }
-        : { code: 'NOSERVICE', message: `there is no ${id}`, owner: null },
+        : { code: 'NOSERVICE', message: `unknown service ${id}`, owner: null },
   };
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
@@ -17,11 +17,11 @@ async function restart(service: string, there: readonly string[]): Promise<strin
   return String(write.mock.lastCall?.[0]).trimEnd();
 }
 
-test('a service goes before a guest of the same name', async () => {
+test('a service takes precedence over a guest of the same name', async () => {
   expect(await restart('web', ['service:web', 'vm:web'])).toBe('service:web: restarted');
 });
 
-test('a guest is meant where no service has the name', async () => {
+test('the name refers to a guest if no service has it', async () => {
   expect(await restart('web', ['vm:web'])).toBe('vm:web: restarted');
 });
 
@@ -29,5 +29,5 @@ test.each([
   ['web', []],
   ['service:web', ['vm:web']],
 ])('%s is not found among %j', async (name, there) => {
-  await expect(restart(name, there)).rejects.toThrow('there is no service:web');
+  await expect(restart(name, there)).rejects.toThrow('unknown service service:web');
 });

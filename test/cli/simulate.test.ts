@@ -1,4 +1,4 @@
-/** `picket simulate` as it is typed: the file, events in one or several arguments, what it prints, and exit codes. */
+/** The command line of `picket simulate`: the file, the events, the output and the exit codes. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { CliError } from '#src/apps/cli/run.ts';
@@ -20,20 +20,22 @@ function simulate(...args: readonly string[]): Promise<Ran> {
   return runCli('picket', ['simulate', ...args], { socket: NO_DAEMON, deadline: 120_000 });
 }
 
-test('plays events on a file, and says that no daemon answers', async () => {
+test('simulates events on a file, and notes that the daemon does not respond', async () => {
   const { code, stdout, stderr } = await simulate(
     EXAMPLE,
     'power off an-node01 at 10s',
     'power on an-node01 at 60s',
   );
-  expect(stderr).toBe('picketd does not answer here: the simulation begins as after a start of all nodes\n');
+  expect(stderr).toBe(
+    'the local picketd does not respond, so the simulation begins with a fresh start of all nodes\n',
+  );
   expect(stdout).toMatch(/10\.0 s {2}power off an-node01\n/);
   expect(stdout).toMatch(/an-node01 is fenced/);
-  expect(stdout).toMatch(/service:web +runs on an-node02, before that on an-node01; down for 1\d s/);
+  expect(stdout).toMatch(/service:web +running on an-node02, previously on an-node01; down for 1\d s/);
   expect(code).toBe(0);
 });
 
-test('takes the words of one event without quotes, and prints the same as JSON', async () => {
+test('accepts events without quotes, and prints the result as JSON', async () => {
   const { code, stdout, stderr } = await simulate(
     EXAMPLE,
     '--json',
@@ -57,7 +59,7 @@ test('takes the words of one event without quotes, and prints the same as JSON',
   expect([code, stderr]).toEqual([0, '']);
 });
 
-/** What the command throws, as `picket` prints it: the exit code and the line. */
+/** The exit code and the message of the error that the command throws. */
 async function refused(options: SimulateOptions, ...args: readonly string[]): Promise<string> {
   try {
     return `${await simulateCommand(args, { socket: NO_DAEMON, json: true, ...options })}`;
@@ -68,35 +70,31 @@ async function refused(options: SimulateOptions, ...args: readonly string[]): Pr
 }
 
 test.each<[readonly string[], SimulateOptions, string]>([
-  [['power off an-node03'], {}, '2 "power off an-node03": not understood after "power off"'],
-  [[], {}, '2 what is to happen?'],
-  [['web fails'], { all: true }, '2 --all plays every failure by itself; leave out "web fails"'],
-  [
-    ['web fails'],
-    { startTime: ['wbe=3s'] },
-    '2 start time: there is no service wbe in this file: did you mean service:web?',
-  ],
-  [['web fails'], { startTime: ['web'] }, '2 start time: write SERVICE=TIME'],
+  [['power off an-node03'], {}, '2 "power off an-node03": syntax error after "power off"'],
+  [[], {}, '2 specify an event'],
+  [['web fails'], { all: true }, '2 --all simulates every failure and cannot be combined with "web fails"'],
+  [['web fails'], { startTime: ['wbe=3s'] }, '2 start time: unknown service wbe; did you mean service:web?'],
+  [['web fails'], { startTime: ['web'] }, '2 invalid start time "web": expected SERVICE=TIME'],
   [['web fails'], { startTime: ['web=soon'] }, '2 start time: "soon" is no time'],
   [['web fails'], { bootTime: '-3s' }, '2 boot time: "-3s" is no time: a time is never negative'],
-])('%j with %j is refused in words', async (args, options, words) => {
+])('%j with %j is rejected with an explanation', async (args, options, words) => {
   expect(await refused(options, EXAMPLE, ...args)).toContain(words);
 });
 
-test('a file that is missing, wrong or too large is refused at once', async () => {
+test('a missing, invalid or oversized file is rejected immediately', async () => {
   const folder = await tempFolder();
   const text = readFileSync(EXAMPLE, 'utf8');
   writeFileSync(`${folder}/wrong.xml`, text.replace('deadtime="10s"', 'deadtime="soon"'));
   const guests = Array.from({ length: 301 }, (_, index) => `<vm name="g${index}"/>`);
   writeFileSync(`${folder}/large.xml`, text.replace('</rm>', `${guests.join('')}</rm>`));
   const said = (file: string): Promise<string> => refused({}, `${folder}/${file}`, 'web fails');
-  expect(await said('none.xml')).toBe(`1 there is no file ${folder}/none.xml`);
+  expect(await said('none.xml')).toBe(`1 ${folder}/none.xml does not exist`);
   expect(await said('wrong.xml')).toMatch(/^1 .*wrong\.xml:\d+:\d+: .*deadtime.*picket check/);
   expect(await said('large.xml')).toContain('1 ');
-  expect(await said('large.xml')).toContain('at most 300 services, and this file has 304');
+  expect(await said('large.xml')).toContain('at most 300 services, but this file has 304');
 });
 
-test('services that fare alike are one line, however many', () => {
+test('services with the same outcome share one line', () => {
   const service = (id: string, more: Partial<ServiceOutcome>): ServiceOutcome => ({
     id,
     before: 'n1',
@@ -138,14 +136,14 @@ test('services that fare alike are one line, however many', () => {
     'c, as it is now',
     '    20.0 s  30 services are started on n2, the last at 22.9 s: vm:g0, vm:g1, vm:g2 and 27 more',
     '',
-    'In the end',
-    '  vm:g0, vm:g1, vm:g2 and 27 more  runs on n2, before that on n1; down for 12 s to 15 s',
+    'Outcome',
+    '  vm:g0, vm:g1, vm:g2 and 27 more  running on n2, previously on n1; down for 12 s to 15 s',
     '  service:web                      down: no node may run it',
     '  1 other                          not touched',
   ]);
 });
 
-test('each failure is a row: what stays up, for how long the rest is down, who has to help, and what would', () => {
+test('each failure is a row with the affected services, their downtime and the remedy', () => {
   const row = {
     kind: 'node' as const,
     alike: [],
@@ -182,12 +180,12 @@ test('each failure is a row: what stays up, for how long the rest is down, who h
   const text = everyFailureText({ cluster: 'c', asToday: false, failures }, LOOK);
   const rows = text.split('\n').map((line) => line.split(/ {2,}/));
   expect(rows.slice(1, 5)).toEqual([
-    ['FAILS', 'STAYS UP', 'DOWN FOR A TIME', 'DOWN FOR GOOD', 'NEEDS A PERSON, AND WHAT HELPS'],
+    ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'],
     ['n1 crashes (and 1 like it)', '1', '2 for 12 s to 15 s', '-', '-'],
     [
       ...['unplug n1', '1', '-', 'vm:b, vm:c and 1 more'],
       'a person: picket confirm-down n1; helps: a second method',
     ],
-    ['cut link lan', 'all', '-', '-', 'nothing can fail over until it is repaired'],
+    ['cut link lan', 'all', '-', '-', 'failover is impossible until it is repaired'],
   ]);
 });

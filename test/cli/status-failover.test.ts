@@ -24,24 +24,24 @@ const WHOLE: FailoverStatus = {
 const line = (changes: Partial<FailoverStatus>): string | undefined =>
   failoverLine({ at: NOW, lastFailover: { ...WHOLE, ...changes } });
 
-test('which node, when, what took how long, and where its services went', () => {
+test('shows the node, the time, the duration of each phase, and where the services moved', () => {
   // 9.26 s in all: the parts are rounded so that they add up to 9.3 s.
   expect(line({})).toBe(
-    'n2 fell silent at 02:12:20. 5.0 s to notice, 3.5 s delay, 0.3 s fence, 0.5 s start. web, vm:db -> n1',
+    'n2 stopped responding at 02:12:20. 5.0 s detection, 3.5 s delay, 0.3 s fence, 0.5 s start. web, vm:db -> n1',
   );
 });
 
-test('only what is known, and no part that took no time', () => {
+test('omits phases that are unknown or took no time', () => {
   const nothing = { notice: null, delay: null, fence: null, start: null, services: [] };
   expect(line(nothing)).toBe('n2 was lost at 02:12:20');
-  expect(line({ ...nothing, notice: 5_000 })).toBe('n2 fell silent at 02:12:20. 5.0 s to notice');
+  expect(line({ ...nothing, notice: 5_000 })).toBe('n2 stopped responding at 02:12:20. 5.0 s detection');
   expect(line({ ...nothing, asked: true, fence: 300 })).toBe(
-    'n2 was fenced, as an operator asked, at 02:12:20. 0.3 s fence',
+    'n2 was fenced by an operator at 02:12:20. 0.3 s fence',
   );
-  expect(line({ delay: 0, fence: 723_400 })).toContain('5.0 s to notice, 12 min 3.4 s fence, ');
+  expect(line({ delay: 0, fence: 723_400 })).toContain('5.0 s detection, 12 min 3.4 s fence, ');
 });
 
-test('thirty guests on two nodes', () => {
+test('lists at most five guests for each node', () => {
   const services = Array.from({ length: 30 }, (_, index) => {
     return { service: `vm:g${index}`, node: index < 28 ? 'n1' : 'n3' };
   });
@@ -56,14 +56,14 @@ test('status shows it under its header for a day', async () => {
     cluster.document = healthy({ lastFailover: { ...WHOLE, at } });
     return (await runCli('picket', ['status'], { socket: socketPath })).stdout.split('\n');
   };
-  expect((await shown(NOW - 60_000))[3]).toMatch(/^n2 fell silent at 02:12:20\. 5\.0 s to notice/);
-  expect((await shown(NOW - 86_400_000)).join('\n')).not.toContain('n2 fell silent');
+  expect((await shown(NOW - 60_000))[3]).toMatch(/^n2 stopped responding at 02:12:20\. 5\.0 s detection/);
+  expect((await shown(NOW - 86_400_000)).join('\n')).not.toContain('n2 stopped responding');
 });
 
 test.each([
   ['fenced', true],
   ['left', false],
-] as const)('it is the news of the day while its node is %s: %s', (standing, expected) => {
+] as const)('it is shown prominently while its node is %s: %s', (standing, expected) => {
   const status = healthy({ lastFailover: WHOLE });
   const nodes = status.nodes.map((node) => ({ ...node, name: 'n2', standing }));
   expect(isAway({ ...status, nodes })).toBe(expected);

@@ -1,4 +1,4 @@
-/** What stands beside a cause in `picket status` must not lead away from it. */
+/** The details in `picket status` must not distract from the cause of a problem. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
@@ -14,28 +14,28 @@ test('a service of a lost node is down since the loss, not since its start', () 
   const nodes = [node(1), node(2, { standing: 'lost', since: NOW - 12_000 })];
   const services = [service('service:db', { owner: 'node2', since: NOW - 600_000 })];
   expect(text({ ...wounded(), nodes, services })).toMatch(
-    /owner lost .*\(12 s ago\) +waits until node2 is fenced/,
+    /owner lost .*\(12 s ago\) +waiting for node2 to be fenced/,
   );
 });
 
-test('the time of a next try is not told as the end of the wait', () => {
+test('the time of a retry is not presented as the end of the wait', () => {
   const wait = { what: 'it fails', since: NOW, until: NOW + 5_000, ends: 'it succeeds' };
-  expect(text(healthy({ waits: [wait] }))).toContain('until: ');
-  expect(text(healthy({ waits: [{ ...wait, retries: true }] }))).toContain('next try: ');
+  expect(text(healthy({ waits: [wait] }))).toContain('deadline at ');
+  expect(text(healthy({ waits: [{ ...wait, retries: true }] }))).toContain('retry at ');
 });
 
-test('nobody is told that a node can be fenced which has left, or which a waiting node misses', () => {
+test('fencing is not shown as available for a node that has left, or while this node waits for its peer', () => {
   const { view } = healthy();
   const nodes = [node(1, { fencing: ARMED }), node(2, { fencing: ARMED, standing: 'left', peer: 'left' })];
   const left = text(healthy({ nodes, view: view && { ...view, members: ['node1'] } }));
-  expect(left).toContain('its picketd was stopped');
+  expect(left).toContain('picketd was stopped');
   expect(left).not.toContain('can be fenced');
   const both = [node(1, { fencing: ARMED }), node(2, { fencing: ARMED })];
   expect(text(healthy({ nodes: both }))).toContain('can be fenced');
   expect(text(healthy({ nodes: both, view: null, state: 'joining' }))).not.toContain('can be fenced');
 });
 
-test('a node that has lost its view is not called one that joins, and a full disk is told once', () => {
+test('a node that lost its view is not shown as joining, and a full disk is reported once', () => {
   const steps = [{ command: ['df'], on: 'node2' }];
   const shown = text(
     healthy({
@@ -52,18 +52,18 @@ test('a node that has lost its view is not called one that joins, and a full dis
   expect(shown.match(/no space/g)).toHaveLength(1);
 });
 
-test('beside a link that is down no node has all links up', () => {
+test('"all links up" is not shown while a link is down', () => {
   const links = node(2).links.map((link, index) => ({ ...link, up: index > 0 }));
   expect(text(healthy({ nodes: [node(1), node(2, { links })] }))).not.toContain('all links up');
 });
 
-test('a service that does not stay up is not simply started', () => {
+test('a flapping service is marked', () => {
   const unsteady = { node: 'node1', since: NOW - 9_000, count: 3, last: NOW, why: 'it ended' };
-  expect(text(healthy({ services: [service('service:web', { unsteady })] }))).toContain('started [unsteady]');
+  expect(text(healthy({ services: [service('service:web', { unsteady })] }))).toContain('started [flapping]');
 });
 
 test.each([true, false])(
-  'how a node comes back is not told again, in part, beside it (it boots: %s)',
+  'the reason why a node is offline does not repeat how it rejoins (boots: %s)',
   (boots) => {
     const { text: back, steps } = rejoinAdvice('node2', boots);
     expect(offlineReason(node(2, { why: `it went; ${back}`, steps }))).toBe('it went');

@@ -1,6 +1,11 @@
-/** Status documents as two hosts with some thirty guests give them, in good and in bad nights. */
+/** Status documents of a two-node cluster with about thirty guests, both healthy and during failures. */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { condition, textFields } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { correctFile } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { healthy, NOW, node, service } from '#test/api/sample-status.ts';
 
 const GUESTS = 30;
 
@@ -24,8 +29,22 @@ const alone = {
 
 const COPY = { command: ['scp', 'node1:/etc/picket/authkey', '/etc/picket/authkey'], on: 'node2' };
 const RESTART = { command: ['systemctl', 'restart', 'picket'], on: 'node2' };
-const STRANGER =
-  'node2 is alive, but has another key file or cluster name than node1. It is let in when both have the same name in cluster.xml and the same key file; on node2: scp node1:/etc/picket/authkey /etc/picket/authkey; systemctl restart picket';
+const CONFIRM = {
+  ...picket('confirm-down', 'node2'),
+  condition: { kind: 'node-is-off', node: 'node2' },
+} as const;
+const CONFIRM_DOWN = {
+  ...advise`if you have verified that node2 is powered off, run: ${CONFIRM}`,
+  manual: true,
+} as const;
+const WITHOUT_PEER = node(1, {
+  fencing: { armed: 'no', why: 'no other node is available to fence it', proven: null, alone: true },
+});
+
+/** The conditions, and the text fields that the daemon derives from them. */
+function reporting(...conditions: readonly Condition[]): Partial<StatusDocument> {
+  return { conditions, ...textFields(conditions) };
+}
 
 export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
   'two-services': () =>
@@ -33,18 +52,50 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
 
   'thirty-guests': () => healthy({ services: guests() }),
 
-  /** node2 has died, and its BMC refuses the password. */
-  'not-fenced': () => ({
-    ...wounded(),
-    services: guests((index) => (index % 2 === 0 ? {} : { since: NOW - 12_000 })),
-  }),
+  /** node2 is lost, and its BMC rejects the password. */
+  'not-fenced': () => {
+    const error = '10.20.51.2 rejected the password of user "admin"';
+    return healthy({
+      view: alone,
+      nodes: [
+        WITHOUT_PEER,
+        node(2, {
+          standing: 'lost',
+          peer: 'dead',
+          since: NOW - 12_000,
+          why: 'stopped responding',
+          fencing: { armed: 'no', why: `fencing failed: ${error}`, proven: null },
+          links: node(2).links.map((link) => ({ ...link, up: false, silentFor: 22_000 })),
+        }),
+      ],
+      services: guests(),
+      ...reporting(
+        condition('fence.failed', {
+          node: 'node2',
+          fencer: 'node1',
+          device: 'ipmi/ipmi_n02',
+          cause: `ipmi/ipmi_n02: ${error}`,
+          hasServices: true,
+          signs: [],
+          ownLinks: advise``,
+          remedies: [correctFile({}), CONFIRM_DOWN],
+          attempts: 3,
+          seconds: 4,
+          isUnreachable: false,
+          since: NOW - 12_000,
+          until: NOW + 4_000,
+          retries: true,
+        }),
+      ),
+    });
+  },
 
-  /** It was fenced a minute ago; most of its guests run again. */
+  /** node2 was fenced a minute ago, and most of its guests are running again. */
   'taken-over': () =>
     healthy({
       view: alone,
       nodes: [
-        node(1, { fencing: { armed: 'no', why: 'no other node is here to fence it', proven: null } }),
+        WITHOUT_PEER,
         node(2, {
           standing: 'fenced',
           peer: 'dead',
@@ -75,29 +126,37 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
       ],
     }),
 
-  /** Two services of thirty don't stay up, one can't be stopped. */
+  /** One service keeps failing, and another cannot be stopped. */
   unsteady: () => {
     const series = { node: 'node1', since: NOW - 740_000, last: NOW - 2_000, count: 57 };
     const why = 'process:shopd: too many open files, accept() fails';
+    const failure = 'stop of process:old timed out after 20 s';
+    const stopped = { kind: 'service-is-stopped', service: 'service:old', nodes: ['node1'] } as const;
     return healthy({
       services: [
         service('service:shop', { unsteady: { ...series, why }, restarts: 57, since: NOW - 1_500 }),
         service('service:old', {
           state: 'failed',
           since: NOW - 500_000,
-          why: 'stop of process:old timed out after 20 s; stop by hand what of it runs on node1, then: picket disable service:old; picket enable service:old',
+          why: `${failure}; stop its remaining resources on node1 (run picket test stop service:old there), then run: picket disable service:old; picket enable service:old`,
+          summary: failure,
+          steps: [
+            { ...picket('disable', 'service:old'), condition: stopped },
+            picket('enable', 'service:old'),
+          ],
         }),
         ...guests(),
       ],
-      waits: [
-        {
-          what: `service:shop does not stay up on node1: it has failed 57 times, the last time 2 s ago: ${why}`,
+      ...reporting(
+        condition('service.flapping', {
           service: 'service:shop',
+          where: 'on node1',
+          cause: `it has failed 57 times, most recently 2 s ago: ${why}`,
+          target: [],
           since: series.since,
           until: NOW + 58_500,
-          ends: 'it has run for a minute. Correct there what makes it fail, or move it: picket relocate service:shop; or stop it: picket disable service:shop',
-        },
-      ],
+        }),
+      ),
     });
   },
 
@@ -111,17 +170,23 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
     }));
     return healthy({
       services: listed,
-      waits: listed.map(({ id }) => ({
-        what: `${id} waits for a node: node1, node2: not eligible: /srv/images is not mounted`,
-        service: id,
-        since: NOW - 90_000,
-        until: NOW + 30_000,
-        ends: `the next try, on node1; once the cause is mended, at once: picket enable ${id}`,
-      })),
+      ...reporting(
+        ...listed.map(({ id }) =>
+          condition('service.start-failed', {
+            service: id,
+            cause: 'node1, node2: /srv/images is not mounted',
+            next: 'node1',
+            configFile: undefined,
+            since: NOW - 90_000,
+            until: NOW + 30_000,
+            retries: true,
+          }),
+        ),
+      ),
     });
   },
 
-  /** After a loss of power only node1 is back. */
+  /** Only node1 has booted after a power outage. */
   blackout: () =>
     healthy({
       state: 'joining',
@@ -145,31 +210,37 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
         lastKnown: { state: 'started', owner: index % 2 === 0 ? 'node1' : 'node2', at: NOW - 900_000 },
         why: `last known: started on ${index % 2 === 0 ? 'node1' : 'node2'}`,
       })),
-      waits: [
-        {
-          what: 'waiting for node2 before anything is started',
+      ...reporting(
+        condition('view.missing-nodes', {
+          nodes: ['node2'],
+          signs: [],
+          ends: [advise`node2 joins`, CONFIRM_DOWN],
           since: NOW - 240_000,
-          until: null,
-          ends: 'node2 appears; or, when you have made sure that node2 is off, run: picket confirm-down node2',
-        },
-      ],
+        }),
+      ),
     }),
 
-  /** node2 was installed anew, with a key of its own. */
+  /** node2 was reinstalled with a different key. */
   'other-key': () =>
     healthy({
       view: alone,
       nodes: [
-        node(1, { fencing: { armed: 'no', why: 'no other node is here to fence it', proven: null } }),
+        WITHOUT_PEER,
         node(2, {
           standing: 'left',
           peer: 'dead',
           since: NOW - 3_000_000,
-          why: 'left after stopping everything',
+          why: 'left the cluster cleanly',
         }),
       ],
       services: guests(() => ({ owner: 'node1' })),
-      warnings: [STRANGER],
-      advice: [{ warning: STRANGER, steps: [COPY, RESTART], node: 'node2' }],
+      ...reporting(
+        condition('node.other-key', {
+          node: 'node2',
+          sign: 'node2 is alive, but has a different key file than node1',
+          when: 'both have the same key file',
+          how: advise`on node2: ${COPY} && ${RESTART}`,
+        }),
+      ),
     }),
 };

@@ -1,4 +1,4 @@
-/** `picket status` with two nodes and thirty guests: what a screen holds in good and bad nights, and for monitoring. */
+/** `picket status` and `--check` with two nodes and thirty guests, both healthy and during failures. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { frameOf, step } from '#src/apps/cli/status/watch.ts';
@@ -23,22 +23,22 @@ test.each(Object.keys(SITUATIONS))('%s fits a screen', async (name) => {
 
 test.each([
   ['two-services', 0, 'PICKET OK: 2 nodes, 2 services started'],
+  ['not-fenced', 2, 'PICKET CRITICAL: node2 is lost and not fenced yet (15 services waiting); no redundancy'],
+  ['taken-over', 1, 'PICKET WARNING: no redundancy: node2 offline since '],
   [
-    'not-fenced',
+    'unsteady',
     2,
-    'PICKET CRITICAL: node2 is lost and not fenced yet, 15 services wait for that; no redundancy',
+    'PICKET CRITICAL: 1 service failed: service:old; 1 service failing repeatedly: service:shop',
   ],
-  ['taken-over', 1, 'PICKET WARNING: no redundancy: node2 is away since '],
-  ['unsteady', 2, 'PICKET CRITICAL: 1 service failed: service:old; 1 service not staying up: service:shop'],
   ['no-storage', 2, 'PICKET CRITICAL: 30 services not started: vm:guest01, '],
   ['blackout', 2, 'PICKET CRITICAL: node1 has no view of the cluster: waiting for node2'],
-])('monitoring is told of %s: exit code %i', (name, code, text) => {
+])('--check reports %s with exit code %i', (name, code, text) => {
   const verdict = check(SITUATIONS[name]?.() ?? healthy());
   expect(checkLine(verdict)).toContain(text);
   expect(verdict.code).toBe(code);
 });
 
-test('status --check is one line and its exit code, UNKNOWN without a daemon', async () => {
+test('status --check prints one line, and reports UNKNOWN without a daemon', async () => {
   const warnings = ['a | b\nc'];
   const { socketPath } = await serve({ cluster: memoryCluster(healthy({ warnings, services: guests() })) });
   expect(await runCli('picket', ['status', '--check'], { socket: socketPath })).toEqual({
@@ -52,7 +52,7 @@ test('status --check is one line and its exit code, UNKNOWN without a daemon', a
   expect(stdout).toMatch(/^PICKET UNKNOWN: picketd is not running on this host .*\n$/);
 });
 
-test('a node that is not the coordinator tells what the coordinator waits for', async () => {
+test("a node that is not the coordinator shows the coordinator's waits", async () => {
   const document = healthy({
     services: [service('service:web', { state: 'stopped', owner: null, why: 'its start failed' })],
   });
@@ -73,7 +73,7 @@ test('a node that is not the coordinator tells what the coordinator waits for', 
   expect(stdout).toContain('picket explain service:web');
 });
 
-test('a text that is longer than the screen is moved by keys, never beyond its ends', () => {
+test('keys scroll a long text, but not beyond its ends', () => {
   const lines = Array.from({ length: 100 }, (_, index) => `${index + 1}`);
   const first = frameOf(lines, 0, 11);
   expect(first.lines).toHaveLength(11);
@@ -90,7 +90,7 @@ test('a text that is longer than the screen is moved by keys, never beyond its e
 test.each([
   ['q', 0],
   ['\x03', 130],
-])('status --watch leaves the terminal as it was after %j', async (key, code) => {
+])('status --watch restores the terminal after %j', async (key, code) => {
   const { socketPath } = await serve({ cluster: memoryCluster(healthy({ services: guests() })) });
   const watch = `"${BIN}/picket" status --all --watch; echo "code $?"`;
   const command = `stty rows 10 cols 80; old=$(stty -g); ${watch}; [ "$old" = "$(stty -g)" ] && echo as before`;
@@ -102,11 +102,11 @@ test.each([
   let typed = false;
   child.stdout.on('data', (data) => {
     seen += data;
-    if (typed || !seen.includes('arrows and page keys scroll')) return;
+    if (typed || !seen.includes('arrow and page keys scroll')) return;
     typed = true;
     child.stdin.write(key);
   });
   await new Promise((resolve) => child.on('close', resolve));
-  // The other screen is left, and the cursor is back, before the shell goes on.
+  // The main screen and the cursor are restored before the shell continues.
   expect(seen.slice(seen.lastIndexOf('\x1b[?25h'))).toBe(`\x1b[?25h\x1b[?1049lcode ${code}\r\nas before\r\n`);
 });

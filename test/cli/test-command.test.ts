@@ -1,4 +1,4 @@
-/** `picket test`: what a file would do, and the real thing on this host without a daemon. */
+/** `picket test`: dry runs of a file, and real operations on this host without a daemon. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -16,7 +16,7 @@ async function fileWith(rm: string, around = ''): Promise<string> {
 }
 
 describe('noop', () => {
-  test('prints one line an operation, the service first, also for a file without nodes and fencing', async () => {
+  test('prints one line per operation, the service first, even for a file without nodes and fencing', async () => {
     const ran = await runCli('picket', ['test', 'noop', 'start', `${CONF}/005.conf`, 'service:test1']);
     expect(ran).toEqual({
       code: 0,
@@ -28,18 +28,18 @@ describe('noop', () => {
     });
   });
 
-  test('prints a stop from the top down, the service last', async () => {
+  test('prints a stop in reverse order, the service last', async () => {
     const { stdout } = await runCli('picket', ['test', 'noop', 'stop', `${CONF}/levels.conf`, 'nested']);
     expect(stdout).toBe('[stop] vm:inside\n[stop] fs:vmdisk\n[stop] drbd:r1\n[stop] service:nested\n');
   });
 
-  test('takes a guest for what it is: its own resource', async () => {
+  test('treats a guest as its own resource', async () => {
     const path = await fileWith('<vm name="g"/>');
     const { stdout, stderr } = await runCli('picket', ['test', 'noop', 'start', path, 'vm:g']);
     expect([stdout, stderr]).toEqual(['[start] vm:g\n', '']);
   });
 
-  test('needs no daemon and no domain: what only a cluster needs may be missing or wrong', async () => {
+  test('requires neither a daemon nor valid cluster settings', async () => {
     const domains =
       '<failoverdomains><failoverdomain name="d"><failoverdomainnode name="n1"/></failoverdomain></failoverdomains>';
     const path = await fileWith(
@@ -49,7 +49,7 @@ describe('noop', () => {
     expect([code, stdout, stderr]).toEqual([0, '[start] service:web\n[start] process:p\n', '']);
   });
 
-  test('gives programs the same as JSON', async () => {
+  test('prints the same result as JSON', async () => {
     const ran = await runCli('picket', ['test', 'noop', 'stop', `${CONF}/003.conf`, 'test1', '--json']);
     expect(JSON.parse(ran.stdout)).toEqual({
       ok: true,
@@ -59,7 +59,7 @@ describe('noop', () => {
     });
   });
 
-  test('shows what it can of a file with an error, and the error with its place', async () => {
+  test('prints the valid part of a file with an error, and the error with its location', async () => {
     const { code, stdout, stderr } = await runCli('picket', [
       ...['test', 'noop', 'start', `${CONF}/016.conf`, 'service:test2'],
     ]);
@@ -69,21 +69,21 @@ describe('noop', () => {
     expect(stderr).toMatch(/^test\/rgmanager\/016\.conf:\d+:\d+: error: .*192\.168\.10\.3.*\n$/);
   });
 
-  test('says what is wrong with the question', async () => {
+  test('reports invalid arguments', async () => {
     const ask = async (...args: readonly string[]): Promise<string> => {
       const { code, stdout, stderr } = await runCli('picket', ['test', 'noop', ...args]);
       expect([code === 0, stdout]).toEqual([false, '']);
-      expect(stderr).not.toContain('a mistake in this program');
+      expect(stderr).not.toContain('internal error');
       return stderr;
     };
     expect(await ask('start', `${CONF}/005.conf`, 'service:tset1')).toBe(
       `picket: ${CONF}/005.conf has no service:tset1 (did you mean "service:test1"?)\n`,
     );
-    expect(await ask('start', `${CONF}/999.conf`, 'x')).toBe(`picket: there is no file ${CONF}/999.conf\n`);
-    expect(await ask('start', CONF, 'x')).toContain('is a folder');
+    expect(await ask('start', `${CONF}/999.conf`, 'x')).toBe(`picket: ${CONF}/999.conf does not exist\n`);
+    expect(await ask('start', CONF, 'x')).toContain('is a directory');
     expect(await ask('start', 'package.json', 'x')).toContain('package.json');
     expect(await ask('restart', `${CONF}/005.conf`, 'x')).toContain('start, stop, status');
-    expect(await ask('start', await fileWith(''), 'x')).toContain('no services at all');
+    expect(await ask('start', await fileWith(''), 'x')).toContain('the file defines no services');
     const { stdout } = await runCli('picket', ['test', 'noop', 'start', `${CONF}/005.conf`, 'x', '--json']);
     expect(JSON.parse(stdout)).toMatchObject({ ok: false, error: expect.stringContaining('service:x') });
   });
@@ -112,7 +112,7 @@ describe('delta', () => {
     ]);
   });
 
-  test('prints services that come and go whole, and leaves a removed guest alone', async () => {
+  test('prints added and removed services in full, and does not stop a removed guest', async () => {
     const before = await fileWith(
       '<service name="old"><process name="o" command="x"/></service><vm name="g"/>',
     );
@@ -125,7 +125,7 @@ describe('delta', () => {
       '[kill] service:old',
       '[stop] process:o',
       '[stop] service:old',
-      '[no-op] vm:g was removed; it is left as it is, running or not',
+      '[no-op] vm:g was removed; it is not stopped if it is running',
       '=== Operations (up-phase) ===',
       '[init] service:new',
       '[start] service:new',
@@ -146,11 +146,11 @@ describe('delta', () => {
   });
 });
 
-describe('the real thing', () => {
+describe('real operations', () => {
   const SERVICE =
     '<service name="web"><ocf name="d" agent="Dummy"/><process name="p" command="exec sleep 100000"/></service>';
 
-  /** Runs it in a folder of its own, where no daemon is, and stops everything at the end. */
+  /** Runs the service in its own directory without a daemon, and stops it when the test ends. */
   async function lab(
     rm = SERVICE,
   ): Promise<{ readonly run: (op: string, ...more: readonly string[]) => Promise<Ran> }> {
@@ -193,7 +193,7 @@ describe('the real thing', () => {
     expect((await run('status')).code).toBe(1);
   });
 
-  test('a start that fails says which resource, why, and that the rest is still up', async () => {
+  test('a failed start reports the resource, the cause, and that the others are still running', async () => {
     const broken = SERVICE.replace('exec sleep 100000', 'echo no such port; exit 3');
     const { run } = await lab(broken);
     const { code, stdout, stderr } = await run('start');
@@ -202,23 +202,23 @@ describe('the real thing', () => {
     expect((await run('status')).stdout).toContain('[status] ocf:d: running');
   });
 
-  test('stops what the daemon waits for a person to stop, and starts nothing of it', async () => {
+  test('stops a service that the daemon reports as failed, but does not start it', async () => {
     const failed = { ...service('service:web'), state: 'failed' } as const;
     const daemon = await serve({ cluster: memoryCluster(healthy({ services: [failed] })) });
     const args = [await fileWith(SERVICE), 'service:web', '--run', await tempFolder()];
     const run = (op: string) => runCli('picket', ['test', op, ...args], { socket: daemon.socketPath });
     expect((await run('stop')).code).toBe(0);
-    expect((await run('start')).stderr).toContain('is in charge of service:web (failed');
+    expect((await run('start')).stderr).toContain('manages service:web (failed');
   });
 
-  test('without a file it goes by the version in force, or by the one that a service has not left yet', async () => {
+  test('without a file, uses the active version, or the older version that the service still uses', async () => {
     const named = (name: string) =>
       fileWith(`<service name="web"><process name="${name}" command="true"/></service>`);
     const [before, now] = [await named('before'), await named('now')];
     const failed = { ...service('service:web'), state: 'failed' } as const;
     const cluster = memoryCluster(healthy({ services: [failed] }));
     const [document, [entry]] = [await cluster.config.show(), await cluster.config.history()];
-    if (document === undefined || entry === undefined) throw new Error('no version is in force');
+    if (document === undefined || entry === undefined) throw new Error('no version is active');
     let changing: readonly string[] = [];
     const daemon = await serve({
       cluster: {
@@ -237,7 +237,7 @@ describe('the real thing', () => {
     expect(await stop()).toBe('[stop] process:before\nservice:web: stopped\n');
   });
 
-  test('keeps its hands off a service that the daemon of this node knows, but may look', async () => {
+  test('does not start or stop a service that the local daemon manages, but shows its status', async () => {
     const daemon = await serve({ cluster: memoryCluster(healthy({ services: [service('service:web')] })) });
     const path = await fileWith(SERVICE);
     const folder = await tempFolder();
@@ -245,7 +245,7 @@ describe('the real thing', () => {
     for (const op of ['start', 'stop']) {
       const ran = await runCli('picket', ['test', op, ...args], { socket: daemon.socketPath });
       expect([ran.code, ran.stdout]).toEqual([1, '']);
-      expect(ran.stderr).toContain('picketd on this node is in charge of service:web (started on node1)');
+      expect(ran.stderr).toContain('picketd on this node manages service:web (started on node1)');
     }
     const look = await runCli('picket', ['test', 'status', ...args], { socket: daemon.socketPath });
     expect(look.stdout).toContain('[status] ocf:d: not running');
@@ -272,7 +272,7 @@ describe('the real thing', () => {
     expect((await runCli('picket', args('stop'), { socket: `${folder}/none.sock` })).code).toBe(0);
   });
 
-  test('Ctrl-C ends a start that takes long, and the command', async () => {
+  test('Ctrl-C interrupts a slow start', async () => {
     const path = await fileWith(
       '<service name="web"><process name="p" command="sleep 1000" check="false" start_timeout="60s"/></service>',
     );

@@ -1,16 +1,16 @@
-/** `picket why`: what an administrator reads at night, and the document for programs. */
+/** The text and JSON output of `picket why`. */
 import { expect, test } from 'vitest';
 import type { Why } from '#src/api/types/status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
-test('picket why tells the state with its cause, then the next command in one piece', async () => {
+test('picket why shows the state, its cause, and the next command on one line', async () => {
   const { socketPath } = await serve();
   const ran = await runCli('picket', ['why', 'service:web'], { socket: socketPath, env: { COLUMNS: '60' } });
   expect([ran.code, ran.stderr]).toEqual([0, '']);
   const lines = ran.stdout.split('\n');
   expect(lines[0]).toMatch(/^service:web is down since /);
-  expect(ran.stdout.replaceAll('\n', ' ')).toContain('node1 takes it as soon as node2 is fenced');
+  expect(ran.stdout.replaceAll('\n', ' ')).toContain('it will start on node1 as soon as node2 is fenced');
   expect(lines.some((line) => line.includes('picket confirm-down node2'))).toBe(true);
   expect(lines.every((line) => line.length <= 60)).toBe(true);
 });
@@ -23,8 +23,8 @@ test('picket why --json prints the document', async () => {
   expect(answers[0]?.next[0]?.steps[0]?.command).toEqual(['picket', 'confirm-down', 'node2']);
 });
 
-test('picket why of an unknown name says so', async () => {
+test('picket why reports an unknown name', async () => {
   const { socketPath } = await serve();
   const ran = await runCli('picket', ['why', 'nil'], { socket: socketPath });
-  expect(ran).toEqual({ code: 1, stdout: '', stderr: 'picket: there is no node or service nil\n' });
+  expect(ran).toEqual({ code: 1, stdout: '', stderr: 'picket: unknown node or service nil\n' });
 });

@@ -1,11 +1,11 @@
-/** The executables find their own installation, from wherever and under whatever name they are called. */
+/** The executables find their installation regardless of the working directory and of symbolic links. */
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tempFolder } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
-test('through relative and absolute symbolic links, from another folder', async () => {
+test('they work through relative and absolute symbolic links, from another directory', async () => {
   const folder = await tempFolder();
   await mkdir(join(folder, 'sbin'));
   await symlink(join(BIN, 'clustat'), join(folder, 'real'));
@@ -18,7 +18,7 @@ test('through relative and absolute symbolic links, from another folder', async 
   });
 });
 
-test('an unusable Node.js is told in words', async () => {
+test('a missing Node.js is reported', async () => {
   const folder = await tempFolder();
   await mkdir(join(folder, 'bin'));
   const command = `cp "${BIN}/picket" "${folder}/bin/picket" && PATH=/nowhere /bin/sh "${folder}/bin/picket" status`;
@@ -27,7 +27,7 @@ test('an unusable Node.js is told in words', async () => {
   expect(stderr).toContain('picket: needs Node.js 24 or later (found: none)');
 });
 
-test('PICKET_DEBUG=1 shows where it failed, otherwise nobody sees a stack trace', async () => {
+test('a stack trace is shown only with PICKET_DEBUG=1', async () => {
   const quiet = await runCli('picket', ['status'], { socket: '/nowhere' });
   expect(quiet.stderr.trimEnd().split('\n')).toHaveLength(1);
   const loud = await runCli('picket', ['status'], { socket: '/nowhere', env: { PICKET_DEBUG: '1' } });
@@ -42,12 +42,12 @@ test.each([
   ['fence_node', 'fence_node [options] nodename'],
   ['picket-witness', 'usage: picket-witness'],
   ['picket-web', 'usage: picket-web'],
-])('%s knows --help and --version', async (program, usage) => {
+])('%s supports --help and --version', async (program, usage) => {
   const help = await runCli(program, ['--help']);
   expect(help).toMatchObject({ stdout: expect.stringContaining(usage), stderr: '' });
   expect(await runCli(program, ['--version'])).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/^([\w ]+ )?\d+\.\d+\.\d+\n$/),
+    stdout: expect.stringMatching(/^([\w ]+ )?\d+\.\d+\.\d+( \(commit [0-9a-f]{8,}(, modified)?\))?\n$/),
     stderr: '',
   });
 });

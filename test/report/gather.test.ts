@@ -1,4 +1,4 @@
-/** The part of one host: what is in it, what it says is missing, and that it holds no secret. */
+/** One host's part of a report: its content, the gaps that it lists, and the absence of secrets. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
@@ -82,7 +82,7 @@ async function gatherAt(
 const textOf = (part: HostPart, name: string): string =>
   part.files.find((file) => file.name === name)?.text ?? '';
 
-test('a part has everything, and no secret in any form', async () => {
+test('a part is complete and contains no secret in any encoding', async () => {
   const part = await gatherAt(await pretendedHost(), {
     run: async () => exited(LOG, 1, LOG),
     follow: (_program, line, ended) => {
@@ -130,7 +130,7 @@ test('a part has everything, and no secret in any form', async () => {
   ).toEqual(['fence.failed']);
 });
 
-test('a failover that only the file of failovers still has is told, and nothing twice', async () => {
+test('events that remain only in the failover file are included, without duplicates', async () => {
   const root = await pretendedHost();
   const [lost, started] = ['node2 is lost', 'service:web is started on node1'].map((message, index) =>
     JSON.stringify({ sequence: index + 1, at: SPAN.from + index, name: 'x', message, failover: '7-1' }),
@@ -147,7 +147,7 @@ test('a failover that only the file of failovers still has is told, and nothing 
   expect(textOf(part, 'events.jsonl')).toBe(`${lost}\n${started}\n`);
 });
 
-test('what a host can not give is named with the reason, and asked for once', async () => {
+test('unavailable data is listed with the reason, and a hung tool is called only once', async () => {
   const asked: string[] = [];
   const part = await gatherAt(
     '/nowhere',
@@ -183,7 +183,7 @@ test('what a host can not give is named with the reason, and asked for once', as
   );
 });
 
-test('of a long journal the newest lines are kept, and the part says so', async () => {
+test('a long journal is truncated to its newest lines, and the truncation is noted', async () => {
   const line = 'x'.repeat(1000);
   const part = await gatherAt('/nowhere', {
     run: async () => exited(''),

@@ -1,8 +1,8 @@
-/** Programs that take the place of those that a report asks. */
+/** Stubs for the programs that a report runs. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { TOOLS } from '#src/apps/report/tools.ts';
 
-/** Writes them into that folder, each with this shell script, and returns the PATH that begins with them. */
+/** Writes the stubs to `folder`, each with the given shell script, and returns a PATH that finds them first. */
 export function pretendedTools(folder: string, script: string): string {
   mkdirSync(folder);
   const programs = TOOLS.flatMap(({ commands }) => commands.map(([program]) => program));

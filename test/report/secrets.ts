@@ -1,4 +1,4 @@
-/** Secrets of a pretended host, and a log that holds them in all the forms in which programs write them. */
+/** The secrets of a fake host, and a log that contains them in every encoding that programs use. */
 import { expect } from 'vitest';
 
 export const FENCE_PASSWORD = 'Zx9!k&"Q7 \'w$<r';
@@ -7,9 +7,9 @@ export const VNC_PASSWORD = 'vncWord77';
 export const DRBD_SECRET = 'shared-0815';
 export const SSH_KEY_LINE = 'b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAAB';
 export const CLUSTER_KEY = '0123456789abcdef'.repeat(4);
-/** Secrets that stand in files of the host. */
+/** Secrets that are stored in the host's files. */
 export const KNOWN = [FENCE_PASSWORD, SHORT_PASSWORD, VNC_PASSWORD, DRBD_SECRET, SSH_KEY_LINE, CLUSTER_KEY];
-/** Secrets that only the words before them give away. */
+/** Secrets that can be recognized only by the text before them. */
 const UNKNOWN = [
   'unk1Opt',
   'unk2Json',
@@ -26,7 +26,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 export const xml = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('"', '&quot;').replaceAll('<', '&lt;');
 
-/** In a URL, as some programs write it: %2f. */
+/** Some programs write URL escapes in lowercase, such as %2f. */
 const lowerEscapes = (text: string): string =>
   encodeURIComponent(text).replaceAll(/%../g, (code) => code.toLowerCase());
 
@@ -60,7 +60,7 @@ export function expectNoSecret(text: string): void {
     ...[secret, xml(secret), JSON.stringify(secret).slice(1, -1)],
     ...[encodeURIComponent(secret), lowerEscapes(secret)],
     Buffer.from(secret).toString('hex'),
-    // What base64 of a text with the secret has in common wherever it begins is shorter than the whole.
+    // The first and last base64 characters depend on the surrounding text, so only the middle is compared.
     ...['', 'x', 'xx'].map((before) => base64(before + secret).slice(4, -4)),
   ]);
   const found = [...forms, ...UNKNOWN].filter((form) => form !== '' && text.includes(form));

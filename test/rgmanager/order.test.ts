@@ -1,4 +1,4 @@
-/** Services start and stop in rgmanager's order: 500 generated trees against a reference written from its rules. */
+/** Services start and stop in rgmanager's order. This compares 500 generated trees with a reference implementation. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -50,7 +50,7 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('stop in reverse, but for addresses before Samba and file systems side by side in a file system', () => {
+  it('stop in reverse order, except for addresses before Samba and sibling file systems within a file system', () => {
     fc.assert(
       fc.property(trees, (tree) => {
         const started = ids(startOrder(toService(tree)));
@@ -68,7 +68,7 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('are varied enough to tell', () => {
+  it('are varied enough to be meaningful', () => {
     const all = fc.sample(trees, SEEDED);
     const counts = all.map((tree) => nodesOf(tree).length);
     expect(Math.max(...counts)).toBeGreaterThan(30);
@@ -78,7 +78,7 @@ describe('500 generated trees', () => {
   });
 });
 
-/** Whether the two stand in the subtrees of siblings that rgmanager stops in the order in which they start. */
+/** Whether the two resources are in sibling subtrees that rgmanager stops in start order. */
 function isException(tree: Node, a: string, b: string): boolean {
   for (const parent of [tree, ...nodesOf(tree)]) {
     const first = parent.children.find((child) => holds(child, a));

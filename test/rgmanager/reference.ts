@@ -1,6 +1,6 @@
 /**
- * The order of start and stop as rgmanager's tree does it, walked level by level, slow and plain, sharing nothing with
- * src: what the property tests hold Picket's order against. Picket's two additions stand apart, at their marks.
+ * A simple implementation of rgmanager's start and stop order, which shares no code with src. The property tests
+ * compare Picket's order with it. Picket's two additions are marked with comments.
  */
 
 export interface Node {
@@ -16,7 +16,7 @@ interface Child {
   readonly forbid?: boolean;
 }
 
-/** What the agents' meta-data say of children, in the order in which they say it. */
+/** The child types that each agent's metadata declares, in their original order. */
 const METADATA: Readonly<Record<string, readonly Child[]>> = {
   service: [
     { type: 'lvm', start: 1, stop: 9 },
@@ -59,7 +59,7 @@ const METADATA: Readonly<Record<string, readonly Child[]>> = {
 
 const LEVELS = 100;
 
-/** rgmanager does not know these; to Picket they are like those on the right. */
+/** Maps the types that rgmanager lacks to the types that Picket orders them like. */
 function known(type: string): string {
   if (type === 'gfs2') return 'clusterfs';
   if (type === 'clvm') return 'lvm';
@@ -111,7 +111,7 @@ export function referenceStop(node: Node): readonly string[] {
   return done;
 }
 
-/** As the tree is built: the listed types first, as listed, then the others. Without the children that are forbidden. */
+/** The children in the order in which rgmanager builds its tree: listed types first. Forbidden children are omitted. */
 function allowed(node: Node): readonly Node[] {
   const listed = METADATA[known(node.type)] ?? [];
   const isListed = (child: Node): boolean => listed.some(({ type }) => type === known(child.type));
@@ -121,7 +121,7 @@ function allowed(node: Node): readonly Node[] {
   return [...first, ...node.children.filter((child) => !isListed(child))];
 }
 
-/** Whether it has a level. */
+/** Whether the child has a start level. */
 function isTyped(listed: readonly Child[], child: Node): boolean {
   return listed.some(({ type, start }) => type === known(child.type) && start !== undefined);
 }

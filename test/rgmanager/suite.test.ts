@@ -1,4 +1,4 @@
-/** A configuration that grows step by step, as in rgmanager's test-suite: the order of each, and what each step touches. */
+/** A configuration that grows step by step, as in rgmanager's test suite, with the order and the changes of each step. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -134,7 +134,7 @@ const DELTAS: readonly (readonly [string, string, readonly string[], readonly st
 ];
 
 describe('the order', () => {
-  it.each(ORDERS)('of %s, %s is as rgmanager has it', (file, service, start, stop) => {
+  it.each(ORDERS)('of %s, %s matches rgmanager', (file, service, start, stop) => {
     expect(order('start', file, service)).toEqual(start);
     expect(order('stop', file, service)).toEqual(stop);
   });
@@ -155,7 +155,7 @@ describe('the step', () => {
     },
   );
 
-  it('that adds a second use of an address is an error that says where, and the first use stays', () => {
+  it('that uses an address twice is an error that names the address', () => {
     const [problem, ...more] = load('016').problems.filter(({ severity }) => severity === 'error');
     expect(more).toEqual([]);
     expect(problem?.message).toContain('192.168.10.3');

@@ -1,4 +1,4 @@
-/** Random services for the property tests: every type, in every type, with a seed of their own, so each run is the same. */
+/** Random services for the property tests, with arbitrary nesting of types. A fixed seed makes every run the same. */
 import fc from 'fast-check';
 import { agents } from '#src/agents/registry.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -6,7 +6,7 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { service } from '#test/resources/service-samples.ts';
 import type { Node } from './reference.ts';
 
-/** The types with an order of their own come more often than the others. */
+/** Types with a defined order are generated more often than the others. */
 const ORDERED = [
   ...['drbd', 'lvm', 'clvm', 'fs', 'clusterfs', 'gfs2', 'netfs', 'nfsexport', 'nfsclient', 'ip', 'smb'],
   ...['script', 'systemd', 'vm', 'nfsserver'],
@@ -46,7 +46,7 @@ export const trees: fc.Arbitrary<Node> = fc.array(shape, { maxLength: 8 }).map((
   let count = 0;
   const named = ({ type, children }: Shape): Node => {
     count += 1;
-    // Addresses are named by themselves.
+    // The name of an ip resource is its address.
     const name = type === 'ip' ? `10.1.${Math.floor(count / 250)}.${(count % 250) + 1}` : `n${count}`;
     return { type, name, children: children.map(named) };
   };
@@ -62,7 +62,7 @@ function toResource({ type, name, children }: Node): ResourceConfig {
 }
 
 /**
- * The tree as a file without nodes and fencing. `refs` says of each resource in turn whether it is defined under
+ * The tree as a file without nodes and fencing. `refs` specifies for each resource whether it is defined under
  * `<resources>` and used by `ref`.
  */
 export function toXml(tree: Node, refs: readonly boolean[]): string {
@@ -82,7 +82,7 @@ export function toXml(tree: Node, refs: readonly boolean[]): string {
   return `<cluster><rm><resources>${definitions.join('')}</resources>${services}</rm></cluster>`;
 }
 
-/** What the type's agent asks for, each resource with values of its own. */
+/** The attributes that the agent requires, with unique values for each resource. */
 function attributesOf(type: string, name: string, count: number): Readonly<Record<string, string>> {
   const agent = agents.find(type);
   const required = (agent?.attributes ?? []).filter((spec) => spec.required && spec.name !== 'name');
@@ -91,7 +91,7 @@ function attributesOf(type: string, name: string, count: number): Readonly<Recor
   return { ...Object.fromEntries(values), ...extra, [type === 'ip' ? 'address' : 'name']: name };
 }
 
-/** Every resource of the tree, the service not. */
+/** Every resource in the tree, excluding the service. */
 export function nodesOf(tree: Node): readonly Node[] {
   return tree.children.flatMap((child) => [child, ...nodesOf(child)]);
 }

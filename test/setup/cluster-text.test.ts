@@ -1,4 +1,4 @@
-/** The first cluster.xml is a good one, whatever was answered, and says just that. */
+/** The initial cluster.xml is valid for any answers, and contains exactly those answers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -42,12 +42,12 @@ const answers: fc.Arbitrary<ClusterAnswers> = fc
       })),
       ping: ping && !witness && names.length === 2 ? '10.0.0.254' : undefined,
       witness: witness ? '10.8.0.1' : undefined,
-      // The command refuses the others.
+      // `picket init` rejects the other combinations.
       watchdog: watchdog && (witness || names.length > 2),
     })),
   );
 
-test('it has no errors, names all that was answered, and no password', () => {
+test('it is valid, and contains every answer but no password', () => {
   fc.assert(
     fc.property(answers, (given) => {
       const text = clusterText(given);

@@ -1,4 +1,4 @@
-/** Nodes come into a cluster.xml and leave it, and nothing else of the file changes. */
+/** Adding and removing nodes changes nothing else in cluster.xml. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import type { Problem } from '#src/apps/setup/answers.ts';
@@ -46,7 +46,7 @@ function nodesOf(
   ]);
 }
 
-test('a node that comes and goes leaves the file as it was, but for its version', () => {
+test('adding and then removing a node changes only the version', () => {
   const more = text(addNode(FILE, C, 3, ['lan']));
   expect(more).not.toContain('s3cret');
   expect(nodesOf(more)).toEqual([
@@ -57,7 +57,7 @@ test('a node that comes and goes leaves the file as it was, but for its version'
   expect(text(removeNode(more, 'C'))).toBe(FILE.replace('"7"', '"9"'));
 });
 
-test('a node leaves its failover domains, and a device that others use stays', () => {
+test('a removed node leaves its failover domains, and a shared device remains', () => {
   const less = text(removeNode(text(addNode(FILE, C, 3, ['lan'])), 'b'));
   expect(nodesOf(less)?.map(([name]) => name)).toEqual(['a', 'c']);
   expect(less).toContain('<fencedevice name="pdu"');
@@ -65,6 +65,6 @@ test('a node leaves its failover domains, and a device that others use stays', (
   expect(less).toContain('<!-- the old ones -->');
 });
 
-test('a node that there is not', () => {
-  expect(removeNode(FILE, 'x')).toEqual({ problem: 'it has no node x' });
+test('removing an unknown node fails', () => {
+  expect(removeNode(FILE, 'x')).toEqual({ problem: 'cluster.xml has no node x' });
 });

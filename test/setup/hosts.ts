@@ -1,4 +1,4 @@
-/** Hosts as `picket init` sees them, without any. */
+/** Fake host inventories for `picket init`. */
 import type { Interface } from '#src/agents/interfaces.ts';
 import type { HostInventory } from '#src/apps/setup/inventory.ts';
 

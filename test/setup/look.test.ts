@@ -1,4 +1,4 @@
-/** What a host tells of itself. */
+/** Parses the output of the host inventory script. */
 import { expect, test } from 'vitest';
 import { parseHostInventory } from '#src/apps/setup/inventory.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
@@ -44,7 +44,7 @@ authkey
 cluster.xml
 `;
 
-test('a whole answer', () => {
+test('parses a complete inventory', () => {
   expect(parseHostInventory(TOLD)).toEqual({
     name: 'n1',
     isRoot: true,
@@ -66,14 +66,14 @@ test('a whole answer', () => {
   });
 });
 
-test('a controller without an address, and no Picket', () => {
+test('parses a host without Picket whose BMC has no address', () => {
   const bare = parseHostInventory(
     '== name\nn1\n== bmc\nIP Address              : 0.0.0.0\n== unit\ninactive\n',
   );
   expect(bare).toMatchObject({ name: 'n1', isRoot: false, bmc: undefined, picket: 'missing', files: [] });
 });
 
-test('whatever it is, it is read to an end', () => {
+test('parses damaged output without throwing', () => {
   forAll(damaged(TOLD), (text) => {
     expect(parseHostInventory(text).name).not.toMatch(/\s/);
   });

@@ -1,4 +1,4 @@
-/** Over which networks hosts can reach each other. */
+/** Detects the networks that the hosts have in common. */
 import { expect, test } from 'vitest';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { look } from './hosts.ts';
@@ -11,7 +11,7 @@ const host = (name: string, lines: readonly string[], ...ips: readonly string[])
 
 test.each([
   [
-    'all that they share, IPv4 where an interface has both',
+    'all shared networks, preferring IPv4',
     [
       host('a', ['lo 127.0.0.1/8', 'eth0 10.0.0.1/24 fd00::1/64', 'eth1 fd01::1/64']),
       host('b', ['eth1 fd01::2/64', 'eth0 fd00::2/64 10.0.0.2/24']),
@@ -22,7 +22,7 @@ test.each([
     ],
   ],
   [
-    'not the bridges that every host has for itself',
+    'excludes host-local bridges',
     [
       host('a', ['virbr0 192.168.122.1/24', 'eno1 10.0.0.1/24']),
       host('b', ['virbr0 192.168.122.1/24', 'enp3s0 10.0.0.2/24']),
@@ -30,7 +30,7 @@ test.each([
     [{ name: 'link1', ips: ['10.0.0.1', '10.0.0.2'] }],
   ],
   [
-    'as given for one host, and found for the other',
+    'specified for one host and detected for the other',
     [
       host('a', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24', 'eth2 10.2.0.1/24']),
       host('b', [], '10.2.0.2', '10.0.0.2'),
@@ -41,7 +41,7 @@ test.each([
     ],
   ],
   [
-    'three hosts: where all are',
+    'only networks that all three hosts share',
     [
       host('a', ['x 10.0.0.1/24', 'y 10.1.0.1/24']),
       host('b', ['x 10.0.0.2/24', 'y 10.1.0.2/24']),
@@ -55,14 +55,14 @@ test.each([
     { problem: 'a and b have no network in common' },
   ],
   [
-    'none toward a given address',
+    'no network for a specified address',
     [host('a', ['x 10.0.0.1/24']), host('b', [], '10.9.0.1')],
     { problem: 'a has no address in the network of 10.9.0.1' },
   ],
   [
-    'fewer addresses than the other',
+    'different numbers of addresses',
     [host('a', [], '10.0.0.1'), host('b', [], '10.0.0.2', '10.1.0.2')],
-    { problem: 'b has 2 addresses, and a 1: one for each network' },
+    { problem: 'b has 2 addresses, but a has 1. Specify one address per network' },
   ],
 ])('%s', (_what, hosts, expected) => {
   expect(heartbeatNetworks(hosts)).toEqual(expected);

@@ -1,4 +1,4 @@
-/** Files reach a host whole, all of them, and never over what it has. */
+/** Files are copied to a host completely or not at all, and never overwrite existing files. */
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
@@ -25,7 +25,7 @@ const placed = async (): Promise<readonly (string | undefined)[]> => {
   return files().map(({ path }) => found.get(path));
 };
 
-test('a bare host gets all with their modes, and nothing else', async () => {
+test('a new host receives exactly the files, with their modes', async () => {
   expect(await placed()).toEqual(['written', 'written', 'written']);
   expect(
     await fetchFiles(
@@ -37,14 +37,14 @@ test('a bare host gets all with their modes, and nothing else', async () => {
   expect((await stat(folder)).mode & 0o777).toBe(0o700);
 });
 
-test('a second time nothing is written, and what is missing comes back', async () => {
+test('a second run writes only the missing files', async () => {
   await placed();
   expect(await placed()).toEqual(['same', 'same', 'same']);
   await shell.run(`rm "${folder}/tell.sh"`, 10_000);
   expect(await placed()).toEqual(['same', 'written', 'same']);
 });
 
-test("another key stays, and the host gets nothing that doesn't fit it", async () => {
+test('a different key is kept, and no other file is written', async () => {
   await mkdir(folder);
   await writeFile(`${folder}/authkey`, 'mine');
   expect(await placed()).toEqual(['other', 'left', 'left']);
@@ -52,7 +52,7 @@ test("another key stays, and the host gets nothing that doesn't fit it", async (
   expect(await readFile(`${folder}/authkey`, 'utf8')).toBe('mine');
 });
 
-test('a text that is known to be the old one is replaced, another one is not', async () => {
+test('a file is replaced only if it has the expected old content', async () => {
   await placed();
   const path = `${folder}/cluster.xml`;
   const change = (instead: string) => placeFiles(shell, [{ path, text: 'new', mode: '600', instead }]);
@@ -62,7 +62,7 @@ test('a text that is known to be the old one is replaced, another one is not', a
   expect((await readdir(folder)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
 });
 
-test('whoever is interrupted leaves all files or none', async () => {
+test('an interrupted copy leaves all files or none', async () => {
   const placing = placed().catch(() => []);
   await until('the first file', async () =>
     (await readdir(folder).catch(() => [])).length > 0 ? true : undefined,
@@ -76,7 +76,7 @@ test('whoever is interrupted leaves all files or none', async () => {
   expect([[], ['authkey', 'cluster.xml', 'tell.sh']]).toContainEqual(names.toSorted());
 });
 
-test('where a file cannot be written, none is there, and the reason is told', async () => {
+test('if one file cannot be written, none is left, and the reason is reported', async () => {
   await mkdir(`${folder}/cluster.xml.new`, { recursive: true });
   await expect(placed()).rejects.toThrow(/cluster\.xml\.new/);
   expect(await readdir(folder)).toEqual(['cluster.xml.new']);

@@ -1,4 +1,4 @@
-/** Services of the usual kinds, as they stand in cluster.xml afterwards. */
+/** The cluster.xml elements for the common kinds of services. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -14,7 +14,7 @@ const CLUSTER = `<cluster name="c" config_version="1"><heartbeat/><fence_daemon 
   <rm/>
 </cluster>`;
 
-test('what starts first stands first', () => {
+test('resources are listed in start order', () => {
   const fileSystem = { device: '/dev/drbd0', mountpoint: '/srv/shop', type: 'ext4' };
   expect(
     serviceLines('shop', { drbd: 'r0', fileSystem, address: '10.0.0.80/24', unit: 'nginx' }, 'prefer_a'),
@@ -43,7 +43,7 @@ const parts: fc.Arbitrary<ServiceParts> = fc.record({
   unit: optional(fc.constantFrom('nginx', 'postgresql@15-main')),
 });
 
-test('any parts together make a service without errors and warnings, with its resources in that order', () => {
+test('any combination of parts produces a service without errors or warnings', () => {
   fc.assert(
     fc.property(parts, (given) => {
       const edited = addToRm(CLUSTER, serviceLines('shop', given, undefined));
@@ -68,7 +68,7 @@ UUID="0a-3" FSTYPE="swap" SIZE="1G" MOUNTPOINT=""
 drbd r0 r1
 `;
 
-test('proposals: units that can be started, file systems that nobody has mounted', () => {
+test('suggests startable units and unmounted file systems', () => {
   expect(parseOffers(TOLD)).toEqual({
     units: ['nginx', 'postgresql@15-main'],
     volumes: [{ device: 'UUID=0a-1', type: 'ext4', size: '1T' }],
@@ -77,7 +77,7 @@ test('proposals: units that can be started, file systems that nobody has mounted
   forAll(damaged(TOLD), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
 });
 
-test('a service that was added can be taken out again, and leaves nothing', () => {
+test('an added service can be removed completely', () => {
   const added = addToRm(
     CLUSTER,
     serviceLines('shop', { address: '10.0.0.80/24' } as ServiceParts, undefined),

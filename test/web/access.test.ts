@@ -1,4 +1,4 @@
-/** Links: what is stored of them, and how long they are good. */
+/** Access links: their storage and expiry. */
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -16,7 +16,7 @@ async function openAt(path: string): Promise<Access> {
   return openAccess(path, { files: createFiles(), random: createRandom(), clock, log: SILENT });
 }
 
-test('a link outlives the program, and its token stands in no file', async () => {
+test('a link survives a restart, and its token is not stored', async () => {
   const path = join(await tempFolder(), 'links');
   const first = await openAt(path);
   const { token } = await first.grant('look', 'erika', HOUR);
@@ -27,12 +27,12 @@ test('a link outlives the program, and its token stands in no file', async () =>
   expect(second.cookie).toBe(first.cookie);
   expect(second.check(token)).toMatchObject({ right: 'look', who: 'erika' });
   expect(second.check(`${token}x`)).toBeUndefined();
-  // Whoever has read the file has no token.
+  // The stored hashes cannot be used as tokens.
   for (const hash of Object.keys((JSON.parse(text) as { passes: object }).passes))
     expect(second.check(hash)).toBeUndefined();
 });
 
-test('a link expires, and can be made void before', async () => {
+test('a link expires, and can be revoked earlier', async () => {
   const path = join(await tempFolder(), 'links');
   const access = await openAt(path);
   const short = await access.grant('command', 'erika', HOUR);
@@ -47,7 +47,7 @@ test('a link expires, and can be made void before', async () => {
 });
 
 test.each(['', '{', '[]', '{"cookie":"x; Path=/","passes":{}}', '{"cookie":"picket-1","passes":{"a":null}}'])(
-  'a damaged file (%s) lets nobody in, and new links work',
+  'a damaged file (%s) grants no access, and new links work',
   async (text) => {
     const path = join(await tempFolder(), 'links');
     await writeFile(path, text);

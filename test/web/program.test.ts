@@ -1,4 +1,4 @@
-/** The real programs: `picket web` makes links, and picket-web lets nobody in by another way. */
+/** The real programs: `picket web` creates links, and picket-web grants access only through them. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { request } from 'node:https';
@@ -18,27 +18,27 @@ interface Link {
 const PROGRAM = 'bin/picket-web';
 const LOOK = { right: 'look', length: 60_000, who: 'erika' } as const;
 
-/** With its own socket beside the daemon's; ends with the test. */
+/** Starts picket-web with its socket next to the daemon's, and kills it when the test ends. */
 function startWeb(socket: string, ...args: readonly string[]): ChildProcess {
   const child = spawn(PROGRAM, ['--socket', socket, ...args], { stdio: 'ignore' });
   onTestFinished(() => void child.kill('SIGKILL'));
   return child;
 }
 
-test('picket web prints a link that opens the page, also after a restart, until it is made void', async () => {
+test('picket web prints a link that opens the page, even after a restart, until it is revoked', async () => {
   const { socketPath: socket, folder } = await serve();
   const first = startWeb(socket, '--listen', '127.0.0.1:0');
   await until('picket-web', () => askForLink(join(folder, 'web.sock'), LOOK));
   const { stdout, stderr } = await runCli('picket', ['web', '--look', '--hours', '2'], { socket });
   const { origin, hash } = new URL(stdout.trim());
-  expect(stderr).toContain('for looking only');
+  expect(stderr).toContain('read-only');
   const enter = async (at: string): Promise<number> => {
     const headers = { 'content-type': 'application/json', origin: at };
     const body = JSON.stringify({ token: hash.slice(1) });
     return (await fetch(`${at}/session`, { method: 'POST', headers, body })).status;
   };
   expect(await enter(origin)).toBe(200);
-  // Neither the programs' arguments nor the stored links have it.
+  // The token appears neither in the process arguments nor in the stored links.
   expect(await readFile(`/proc/${first.pid}/cmdline`, 'latin1')).not.toContain(hash.slice(1));
   expect(await readFile(join(folder, 'web-links'), 'utf8')).not.toContain(hash.slice(1));
 
@@ -50,15 +50,18 @@ test('picket web prints a link that opens the page, also after a restart, until 
   expect(await enter(next)).toBe(200);
   expect(await runCli('picket', ['web', '--revoke'], { socket })).toMatchObject({
     code: 0,
-    stdout: 'all links are void\n',
+    stdout: 'all links were revoked\n',
   });
   expect(await enter(next)).toBe(401);
 });
 
-test('where picket-web does not run, picket web starts it, and says why where it can not', async () => {
+test('picket web starts picket-web if necessary, and reports why it cannot', async () => {
   const { socketPath: socket, folder } = await serve();
   const refused = await runCli('picket', ['web', '--listen', '0.0.0.0:0'], { socket });
-  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('give --certificate and --key') });
+  expect(refused).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('specify --certificate and --key'),
+  });
   const { code, stdout, stderr } = await runCli('picket', ['web', '--json'], { socket });
   expect(code, stderr).toBe(0);
   const { url, right } = JSON.parse(stdout) as Link;
@@ -68,7 +71,7 @@ test('where picket-web does not run, picket web starts it, and says why where it
   process.kill(Number(pid), 'SIGKILL');
 });
 
-test('beyond loopback it speaks TLS, and is reached by the names of its certificate', async () => {
+test('on a non-loopback address it uses TLS, and accepts only the names in its certificate', async () => {
   const { socketPath: socket, folder } = await serve();
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
   await promisify(execFile)('openssl', [

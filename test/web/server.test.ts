@@ -1,11 +1,11 @@
-/** Who gets in at the web server, who does not, and what a command needs. */
+/** Access control and commands in the web server. */
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { serve } from '#test/api/serve.ts';
 import { until } from '../lab/until.ts';
 import { openPage } from './site.ts';
 
-test('a stranger gets the page and nothing that picketd says', async () => {
+test('an unauthenticated client receives the page but no cluster data', async () => {
   const site = await openPage();
   const page = await site.ask('/');
   expect(page.status).toBe(200);
@@ -29,7 +29,7 @@ test('a stranger gets the page and nothing that picketd says', async () => {
   expect(site.cluster.told).toEqual([]);
 });
 
-test('a link becomes a cookie that no script reads and no other site sends', async () => {
+test('a link is exchanged for an HttpOnly, SameSite cookie', async () => {
   const site = await openPage();
   const { token } = await site.access.grant('command', 'erika', 3_600_000);
   const opened = await site.post('/session', { token });
@@ -41,7 +41,7 @@ test('a link becomes a cookie that no script reads and no other site sends', asy
   expect(await site.post('/session', { token: 'wrong' })).toMatchObject({ status: 401 });
 });
 
-test('other names for this host and other pages are refused', async () => {
+test('unknown host names and foreign origins are refused', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   const own = `127.0.0.1:${site.port}`;
@@ -56,7 +56,7 @@ test('other names for this host and other pages are refused', async () => {
       status: 403,
     });
   expect(await site.ask('/orders', { ...order, headers: json })).toMatchObject({ status: 403 });
-  // What a form of another page can send.
+  // A form on another site can send this request.
   const form = { cookie, origin: `http://${own}`, 'content-type': 'text/plain' };
   expect(await site.ask('/orders', { ...order, headers: form })).toMatchObject({ status: 403 });
   expect(await site.ask('/live', { headers: { cookie, origin: 'http://evil.example' } })).toMatchObject({
@@ -65,7 +65,7 @@ test('other names for this host and other pages are refused', async () => {
   expect(site.cluster.told).toEqual([]);
 });
 
-test('a link for looking sees everything and gives no command', async () => {
+test('a read-only link shows everything and allows no commands', async () => {
   const site = await openPage();
   const cookie = await site.cookie('look');
   const { view } = await site.live(cookie, (live) => live.view !== null);
@@ -79,12 +79,12 @@ test('a link for looking sees everything and gives no command', async () => {
   });
   expect(await site.post('/orders', { words: ['picket', 'lock'], answer: 'yes' }, cookie)).toMatchObject({
     status: 403,
-    body: { detail: expect.stringContaining('for looking only') },
+    body: { detail: expect.stringContaining('read-only') },
   });
   expect(site.cluster.told.filter(({ kind }) => kind !== 'explain')).toEqual([]);
 });
 
-test('a click has all nodes look at themselves, as picket doctor does; a link for looking does not', async () => {
+test('running the doctor checks requires a link that allows commands', async () => {
   const site = await openPage();
   expect(await site.post('/exam', {}, await site.cookie('look'))).toMatchObject({ status: 403 });
   expect(await site.post('/exam', {}, await site.cookie('command'))).toMatchObject({
@@ -97,7 +97,7 @@ test('a click has all nodes look at themselves, as picket doctor does; a link fo
   });
 });
 
-test('what can not be played says why', async () => {
+test('a failed simulation reports the reason', async () => {
   const site = await openPage();
   expect(await site.post('/what-if', {}, await site.cookie('look'))).toMatchObject({ status: 403 });
   expect(await site.post('/what-if', {}, await site.cookie('command'))).toMatchObject({
@@ -106,7 +106,7 @@ test('what can not be played says why', async () => {
   });
 });
 
-test('a fence needs the name of the node, as at the terminal', async () => {
+test('a fence requires typing the node name, as at the terminal', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   const words = ['picket', 'fence', 'node2'];
@@ -126,7 +126,7 @@ test('a fence needs the name of the node, as at the terminal', async () => {
   expect(told).toEqual({ kind: 'fence', node: 'node2', action: 'reboot' });
 });
 
-test('a command goes on and its result is shown, under the name of who has the link', async () => {
+test("a command runs in the background under the link owner's name, and its result is shown", async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   const done = Promise.withResolvers<void>();
@@ -154,7 +154,7 @@ test('a command goes on and its result is shown, under the name of who has the l
   ]);
 });
 
-test('requests that are too long, broken or nonsense get an answer or an end', async () => {
+test('oversized and malformed requests are rejected', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   expect(await site.post('/orders', { words: ['x'.repeat(10_000)] }, cookie)).toMatchObject({ status: 413 });
@@ -183,7 +183,7 @@ test('requests that are too long, broken or nonsense get an answer or an end', a
   expect(await site.ask('/')).toMatchObject({ status: 200 });
 });
 
-test('who holds many connections keeps nobody out', async () => {
+test('many idle connections do not block other clients', async () => {
   const site = await openPage();
   const silent = Array.from({ length: 300 }, () => connect(site.port, '127.0.0.1').on('error', () => {}));
   await Promise.all(silent.map((socket) => new Promise((done) => socket.once('connect', done))));
@@ -195,7 +195,7 @@ test('who holds many connections keeps nobody out', async () => {
   for (const socket of silent) socket.destroy();
 });
 
-test('while picketd is away the page says so, keeps what it knew, and goes on by itself', async () => {
+test('while picketd is down, the page reports it and keeps its data, and it recovers automatically', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   await site.live(cookie, ({ view }) => view !== null);
@@ -210,7 +210,7 @@ test('while picketd is away the page says so, keeps what it knew, and goes on by
   expect((await site.live(cookie, ({ problem }) => problem === null)).view).not.toBeNull();
 });
 
-test('a stream ends with its link, and picketd is left alone when nobody looks', async () => {
+test('a stream ends when its link expires, and picketd is not queried without viewers', async () => {
   const site = await openPage();
   await expect(site.live(await site.cookie('look', 300), () => false)).rejects.toThrow(
     'the stream has ended',

@@ -1,4 +1,4 @@
-/** A page over the control sockets of a cluster in memory, and requests to it as a browser or a stranger sends them. */
+/** A web server for an in-memory cluster, and helpers that send requests to it. */
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { join, resolve } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -41,7 +41,7 @@ export interface Site extends Served {
   post(path: string, body: object, cookie?: string): Promise<Answer>;
   /** The cookie of a new link. */
   cookie(right: Right, length?: number): Promise<string>;
-  /** Follows the page's stream until something fits. */
+  /** Follows the page's stream until an update satisfies `fits`. */
   live(cookie: string, fits: (live: Live) => boolean): Promise<Live>;
 }
 
@@ -111,7 +111,7 @@ function send(port: number, path: string, { method = 'GET', headers = {}, body }
   });
 }
 
-/** Rejects when the stream ends before. */
+/** Rejects if the stream ends before an update satisfies `fits`. */
 function follow(port: number, cookie: string, fits: (live: Live) => boolean): Promise<Live> {
   return new Promise((done, failed) => {
     const sent = request(

@@ -1,4 +1,4 @@
-/** What the page gets to show: the words of `picket status`, with the commands in them apart. */
+/** The data that the page shows: the text of `picket status`, with its commands marked. */
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -11,26 +11,26 @@ import { SITUATIONS } from '../cli/status-situations.ts';
 const plain = (words: Words): string =>
   words.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
 
-/** A trouble as somebody reads it. */
+/** A problem as plain lines of text. */
 const told = ({ tone, what, ways }: Trouble): readonly string[] => [
   `${tone}: ${plain(what)}`,
   ...ways.map(({ title, text }) => `${title} ${plain(text)}`.trimStart()),
 ];
 
-test('the lost node comes first, with the command that helps, then what has failed before', () => {
+test('the lost node comes first with its remedy, followed by earlier failures', () => {
   const view = pageView(wounded(), []);
   expect(view).toMatchObject({ tone: 'bad', verdict: 'CRITICAL' });
   expect(view.reasons).toEqual([
-    'node2 is lost and not fenced yet, 1 service waits for that',
+    'node2 is lost and not fenced yet (1 service waiting)',
     '1 service failed: service:old',
-    expect.stringMatching(/^no redundancy: node2 is away since/),
+    expect.stringMatching(/^no redundancy: node2 offline since/),
   ]);
   expect(view.troubles.map(told)).toEqual([
     [
       'bad: node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
-      'ends when: the next try, in 4 s, succeeds',
-      'or: where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: [picket config push /etc/picket/cluster.xml]',
-      'or: when you have made sure that node2 is off, run: [picket confirm-down node2]',
+      'Until: the next try, in 4 s, succeeds',
+      'Or: where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: [picket config push /etc/picket/cluster.xml]',
+      'Or: when you have made sure that node2 is off, run: [picket confirm-down node2]',
     ],
     [
       'bad: service:old has failed on node1',
@@ -47,14 +47,14 @@ test('the lost node comes first, with the command that helps, then what has fail
   });
 });
 
-test('a node without a view does not show the fence that it had begun before it lost the race', () => {
+test('a node without a view does not show the fence that it started before losing the fence race', () => {
   const status = wounded();
   expect(pageView(status, []).fences.rows).not.toEqual([]);
   const alone = pageView({ ...status, view: null, lastFailover: undefined }, []);
   expect([alone.fences.rows, alone.failovers]).toEqual([[], []]);
 });
 
-test('a node that was fenced for its full disk is not promised to join by itself', () => {
+test('a node that was fenced because of a full disk is not expected to rejoin automatically', () => {
   const status = wounded();
   const nodes = status.nodes.map((one) => (one.local ? one : { ...one, standing: 'fenced' as const }));
   const lastFailover = {
@@ -76,7 +76,7 @@ test('a node that was fenced for its full disk is not promised to join by itself
 });
 
 test.each(Object.keys(SITUATIONS))(
-  '%s: each service stands once, under a node that there is or none',
+  '%s: each service appears once, under an existing node or under none',
   (name) => {
     const status = (SITUATIONS[name] ?? healthy)();
     const view = pageView(status, []);
@@ -86,7 +86,7 @@ test.each(Object.keys(SITUATIONS))(
   },
 );
 
-test('a migration has its progress, and is no trouble', () => {
+test('a migration shows its progress and is not a problem', () => {
   const migration = {
     to: 'node2',
     by: 'operator',
@@ -116,7 +116,7 @@ test('a migration has its progress, and is no trouble', () => {
   expect(view.tone).toBe('good');
 });
 
-test('an earlier failover is told by the same rules as the last one', () => {
+test('an earlier failover is described like the most recent one', () => {
   const began = NOW - 3_600_000;
   const fence: FenceStatus = {
     id: '5-2',
@@ -157,7 +157,7 @@ test('an earlier failover is told by the same rules as the last one', () => {
   expect(failover).toMatchObject({ id: '5-2', open: false, text: expect.stringContaining('web -> node1') });
 });
 
-test('a command in a text is found whole, and one that no text names follows it', () => {
+test('commands are matched in full, and a command that the text does not mention is appended', () => {
   const steps = [picket('enable', 'service:web'), picket('enable', 'service:web2'), picket('unlock')];
   const words = wordsOf('try picket enable service:web2, then picket enable service:web.', steps);
   expect(plain(words)).toBe(
@@ -169,7 +169,7 @@ test('a command in a text is found whole, and one that no text names follows it'
   expect(command).toMatchObject({ on: 'node2', given: false });
 });
 
-test('what others wrote stays one line of text, whatever it holds', () => {
+test('external text is reduced to one line without control characters', () => {
   const why = 'a\n<b>\u202eb\u001b[31m';
   const { services } = pageView(
     healthy({ services: [service('service:web', { state: 'failed', why })] }),
@@ -178,7 +178,7 @@ test('what others wrote stays one line of text, whatever it holds', () => {
   expect(JSON.stringify(services)).not.toMatch(/\\n|\\u00|\u202e/);
 });
 
-test('a lock is one trouble', () => {
+test('a lock is reported once', () => {
   const { view } = healthy();
   const wait = { what: 'the cluster is locked', since: NOW, until: null, ends: 'run: picket unlock' };
   const locked = healthy({
@@ -189,7 +189,7 @@ test('a lock is one trouble', () => {
   expect(pageView(locked, []).troubles).toHaveLength(1);
 });
 
-test('a cable that is pulled here is not shown at the other node', () => {
+test('a link that is down on this node is not shown as down on the peer', () => {
   const nodes = [node(1), node(2)].map((one) => ({
     ...one,
     links: one.links.map((link, index) => ({ ...link, up: index > 0 })),
@@ -198,7 +198,7 @@ test('a cable that is pulled here is not shown at the other node', () => {
   expect(down).toEqual([true, false]);
 });
 
-test('a failover that is over stands on top for an hour, with where to look, and worries nobody', () => {
+test('a completed failover is listed for an hour with follow-up commands, and is not a problem', () => {
   const times = { notice: 5_000, delay: 0, fence: 300, start: null };
   const after = (ago: number) =>
     pageView(
@@ -211,8 +211,8 @@ test('a failover that is over stands on top for an hour, with where to look, and
   expect(after(60_000).tone).toBe('good');
   expect(after(60_000).troubles.map(told)).toEqual([
     [
-      expect.stringMatching(/^plain: node2 fell silent/),
-      expect.stringMatching(/member again.*\[picket why node2\].*\[journalctl /),
+      expect.stringMatching(/^plain: node2 stopped responding/),
+      expect.stringMatching(/rejoined at.*\[picket why node2\].*\[journalctl /),
     ],
   ]);
   expect(after(3_600_000).troubles).toEqual([]);

@@ -1,4 +1,4 @@
-/** Which link leads to a gateway or a fence device, by its address alone. */
+/** Determines from an address which link leads to a gateway or a fence device. */
 import { expect, test } from 'vitest';
 import { linkTo } from '#src/sim/whatif/surroundings.ts';
 

@@ -1,4 +1,4 @@
-/** Events as people type them, and what they read when they mistype. */
+/** Parses the events of `picket simulate`, and reports syntax errors. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Happening } from '#src/sim/whatif/event.ts';
@@ -50,7 +50,7 @@ test.each<[string, Happening]>([
   expect(what(text)).toEqual(expected);
 });
 
-test('events are played in the order of time, and one without a time with the one before it', () => {
+test('events are sorted by time, and an event without a time inherits the previous one', () => {
   const events = readEvents(['power on node2 at 1min', 'web fails at 10s', 'node1 crashes'], config);
   expect(events.map(({ at, text }) => `${at} ${text}`)).toEqual([
     '10000 web fails',
@@ -59,26 +59,29 @@ test('events are played in the order of time, and one without a time with the on
   ]);
 });
 
-describe('wrong text is told the place and what fits there', () => {
+describe('a syntax error reports its position and the expected input', () => {
   test.each([
-    ['power of node2', '"power of node2": not understood after "power"; did you mean "off" or "on"?'],
-    ['power off node3', 'not understood after "power off"; did you mean "node1" or "node2"?'],
-    ['power off', 'not understood after "power off", where it ends; there fits: a node (node1, node2)'],
-    ['cut link bcn', 'there fits: a link (lan, sn)'],
-    ['power off node2 soon', 'not understood after "power off node2"; there fits: at TIME'],
-    ['power off node2 at noon', '"noon" is no time: write a number with ms, s, min or h'],
-    ['power off node2 at 100h', 'at most 24h after the beginning'],
-    ['', 'an event without words'],
+    ['power of node2', '"power of node2": syntax error after "power"; did you mean "off" or "on"?'],
+    ['power off node3', 'syntax error after "power off"; did you mean "node1" or "node2"?'],
+    ['power off', 'unexpected end after "power off"; expected a node (node1, node2)'],
+    ['cut link bcn', 'expected a link (lan, sn)'],
+    ['power off node2 soon', 'syntax error after "power off node2"; expected at TIME'],
+    [
+      'power off node2 at noon',
+      'invalid time "noon" in "power off node2 at noon": use a number with ms, s, min or h',
+    ],
+    ['power off node2 at 100h', 'at most 24h after the start'],
+    ['', 'empty event'],
   ])('%j', (text, words) => {
     expect(refused(text)).toContain(words);
   });
 
-  test('and where the first word is wrong, how to see all events', () => {
+  test('or, for an unknown first word, how to list all events', () => {
     expect(refused('explode')).toContain('picket simulate --events');
   });
 });
 
-test('every form is understood with the names of a file, whatever stands around it', () => {
+test('every form is parsed with the names from a file, regardless of whitespace', () => {
   const names = {
     NODE: 'node1',
     LINK: 'sn',
@@ -107,7 +110,7 @@ test('every form is understood with the names of a file, whatever stands around 
   );
 });
 
-test('any text is understood or refused in words', () => {
+test('any text is either parsed or rejected with a message', () => {
   const word = fc.constantFrom(
     ...FORMS.flatMap(({ words }) => words.split(' ')),
     'node1',

@@ -1,4 +1,4 @@
-/** `picket simulate --all`: which failures there are, what comes of them, and that what is said to help does help. */
+/** `picket simulate --all`: the list of failures, their outcomes, and the effect of the suggested remedies. */
 import { expect, test } from 'vitest';
 import type { EveryFailure, FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import { failuresOf } from '#src/sim/whatif/failures.ts';
@@ -17,7 +17,7 @@ async function all(written: Written): Promise<ReadonlyMap<string, FailureOutcome
   return rowsOf(await whatIfAnythingFails({ text: clusterXml(written), file: 'cluster.xml' }));
 }
 
-test('two nodes on one network, each with a management controller: where it breaks, and what helps', async () => {
+test('two nodes with BMCs on one network: single points of failure and their remedies', async () => {
   const rows = await all({ ...GUEST, links: ['lan'] });
   expect([...rows.keys()]).toEqual([
     ...['node1 crashes', 'unplug node1', 'cut link lan of node1'],
@@ -35,14 +35,14 @@ test('two nodes on one network, each with a management controller: where it brea
   const cable = rows.get('cut link lan of node1');
   expect(cable?.down.map(({ service }) => service)).toEqual(['vm:web0']);
   expect(cable?.helps[0]).toMatchObject({
-    text: 'a second heartbeat <link>, over another switch',
+    text: 'a second heartbeat <link> through a different switch',
     lost: 0,
     down: 0,
   });
   expect(rows.get('vm:web0 does not start on node1')).toMatchObject({ lost: [], helps: [] });
 });
 
-test('a service that may run on one node alone is helped by more nodes, one that is not recovered by recovery', async () => {
+test('suggests more nodes for a restricted service, and a recovery policy for a service without one', async () => {
   const rm = `<failoverdomains><failoverdomain name="one" restricted="1"><failoverdomainnode name="node1"/></failoverdomain></failoverdomains>
     <service name="web" recovery="disable"><script name="web" file="/etc/init.d/web"/></service>
     <service name="db" domain="one"><script name="db" file="/etc/init.d/db"/></service>`;
@@ -55,11 +55,11 @@ test('a service that may run on one node alone is helped by more nodes, one that
   const helpOf = (events: string): readonly string[] | undefined =>
     rows.get(events)?.helps.map(({ text }) => text);
   expect(helpOf('service:web fails')).toEqual(['recovery="restart" for service:web']);
-  expect(helpOf('service:db does not start on node1')).toEqual(['more nodes for the failover domain one']);
+  expect(helpOf('service:db does not start on node1')).toEqual(['more nodes in failover domain one']);
   expect(rows.get('node1 crashes')?.helps).toEqual([]);
 });
 
-test('of many nodes and services that are alike one is played, and those with relations each', () => {
+test('simulates one of many similar nodes or services, but every service with dependencies', () => {
   const guests = Array.from({ length: 300 }, (_, index) => `<vm name="g${index}"/>`).join('');
   const rm = `${guests}<service name="db"><script name="db" file="/etc/init.d/db"/></service>
     <service name="web" depend="service:db"><script name="web" file="/etc/init.d/web"/></service>`;
@@ -75,14 +75,14 @@ test('of many nodes and services that are alike one is played, and those with re
   ]);
 });
 
-test('a file that can not be played is refused with the place', async () => {
+test('an invalid file is rejected with the location of the error', async () => {
   const text = clusterXml().replace('nodeid="2"', 'nodeid="two"');
   const refused = whatIfAnythingFails({ text, file: 'cluster.xml' });
   await expect(refused).rejects.toThrow(WrongQuestion);
   await expect(refused).rejects.toThrow(/cluster\.xml:\d+:\d+: .*nodeid/);
 });
 
-test('what `picket config show` prints can be played, though its passwords are masked', () => {
+test('the output of `picket config show` can be simulated, although its passwords are masked', () => {
   const text = clusterXml().replaceAll('geheim', '***');
   expect(loadSimulatedConfig({ text, file: 'cluster.xml' }).nodes).toHaveLength(2);
 });

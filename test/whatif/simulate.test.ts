@@ -1,4 +1,4 @@
-/** What `picket simulate` foretells for small clusters: where services are in the end, and what a person has to do. */
+/** The predictions of `picket simulate` for small clusters: where services end up, and what an operator must do. */
 import { describe, expect, test } from 'vitest';
 import type { Today } from '#src/sim/whatif/today.ts';
 import { clusterXml, played, read, serviceOf, told } from './support.ts';
@@ -11,7 +11,7 @@ const TWO_OUTLETS = {
      <fencedevice name="pdu2" agent="fence_apc_snmp" ip="192.168.9.102"/>`,
 };
 
-/** A status in which only what is named differs from a cluster that has just started. */
+/** A status that differs from a freshly started cluster only in the given services and nodes. */
 function today(services: Readonly<Record<string, string>>, away: readonly string[] = []): Today {
   const nodes = ['node1', 'node2'].map((name) => ({
     name,
@@ -26,8 +26,8 @@ function today(services: Readonly<Record<string, string>>, away: readonly string
   return { nodes, services: all } as unknown as Today;
 }
 
-describe('a node that loses its power', () => {
-  test('is fenced, and its services start on the other one', async () => {
+describe('a node that loses power', () => {
+  test('is fenced, and its services start on the peer', async () => {
     const result = await played({}, ['power off node1 at 10s']);
     const moved = result.services.filter(({ before }) => before === 'node1');
     expect(moved.length).toBeGreaterThan(0);
@@ -40,19 +40,19 @@ describe('a node that loses its power', () => {
     expect([asked, ...rest.slice(0, 2)]).toEqual(['event', 'peer.dead node1', 'node.fenced node1']);
   });
 
-  test('together with its management controller, needs a person where there is no other fence method', async () => {
+  test('together with its BMC needs an operator if there is no other fence method', async () => {
     const result = await played({}, ['unplug node1']);
     const stuck = result.services.filter(({ before }) => before === 'node1');
     expect(stuck.length).toBeGreaterThan(0);
     for (const { lost, why } of stuck) {
       expect(lost).toBe(true);
-      expect(why.join('; ')).toContain('fencing fails');
+      expect(why.join('; ')).toContain('fencing failed');
     }
     const steps = result.todo.flatMap((one) => one.steps.map(({ command }) => command.join(' ')));
     expect(steps).toContain('picket confirm-down node1');
   });
 
-  test('is fenced by its outlets if there are any, all of them', async () => {
+  test('is fenced through its PDU outlets only if all of them work', async () => {
     const result = await played(TWO_OUTLETS, ['unplug node1']);
     expect(result.services.filter(({ lost }) => lost)).toEqual([]);
     const one = await played(TWO_OUTLETS, ['fence device pdu2 fails', 'unplug node1']);
@@ -60,7 +60,7 @@ describe('a node that loses its power', () => {
   });
 });
 
-test('one link of two is a warning, both are a race that one node wins', async () => {
+test('losing one of two links is harmless, and losing both causes a fence race that one node wins', async () => {
   const one = await played({}, ['cut link sn']);
   expect(one.services.filter(({ down }) => down > 0)).toEqual([]);
   expect(one.nodes.map(({ standing }) => standing)).toEqual(['member', 'member']);
@@ -70,7 +70,7 @@ test('one link of two is a warning, both are a race that one node wins', async (
 });
 
 describe('a service', () => {
-  test('with an address on a network that its node has lost goes to the other one', async () => {
+  test('with an address on a network that its node has lost moves to the peer', async () => {
     const rm = '<service name="web"><ip address="10.0.0.80/24"/></service>';
     const result = await played({ rm }, ['cut link lan of node1']);
     expect(serviceOf(result, 'service:web')).toMatchObject({ before: 'node1', after: 'node2', lost: false });
@@ -79,23 +79,23 @@ describe('a service', () => {
     expect(serviceOf(other, 'service:web')).toMatchObject({ after: 'node1', down: 0 });
   });
 
-  test('that fails is started where it was', async () => {
+  test('that fails is restarted in place', async () => {
     const result = await played({}, ['web fails']);
     const { before, after, down } = serviceOf(result, 'service:web');
     expect(after).toBe(before);
     expect(down).toBeGreaterThan(0);
   });
 
-  test('that does not start any more on its node goes to the other one, and without another one is down', async () => {
+  test('that no longer starts on its node moves to the peer, and is down if it starts nowhere', async () => {
     const there = today({ 'service:web': 'node1', 'vm:web0': 'node1' });
     const moved = await played({}, ['web does not start on node1'], there);
     expect(serviceOf(moved, 'service:web')).toMatchObject({ before: 'node1', after: 'node2' });
     const stuck = serviceOf(await played({}, ['web does not start'], there), 'service:web');
     expect(stuck).toMatchObject({ before: 'node1', after: null, lost: true });
-    expect(stuck.why.join('; ')).toContain('the start fails, as was asked for');
+    expect(stuck.why.join('; ')).toContain('simulated start failure');
   });
 
-  test('that can not be stopped needs a person', async () => {
+  test('that cannot be stopped needs an operator', async () => {
     const there = today({ 'service:web': 'node1', 'vm:web0': 'node1' });
     const result = await played({}, ['web does not stop', 'standby node1'], there);
     expect(serviceOf(result, 'service:web')).toMatchObject({ after: 'node1', state: 'failed', lost: true });
@@ -110,7 +110,7 @@ describe('a service', () => {
     expect(serviceOf(result, 'vm:web0')).toMatchObject({ before: 'node1', after: 'node2', down: 0 });
   });
 
-  test('takes the time that it was given', async () => {
+  test('takes the specified time to start', async () => {
     const config = read(clusterXml());
     const { simulate } = await import('#src/sim/whatif/simulate.ts');
     const { readEvents } = await import('#src/sim/whatif/event-text.ts');
@@ -121,7 +121,7 @@ describe('a service', () => {
   });
 });
 
-test('it begins as the cluster is today', async () => {
+test('the simulation starts from the current state of the cluster', async () => {
   const there = today({ 'service:web': 'disabled', 'vm:web0': 'node2' });
   const result = await played({}, ['power off node2'], there);
   expect(result.notes).toEqual([]);

@@ -1,4 +1,4 @@
-/** Plays events on a small cluster.xml, as `picket simulate` does. */
+/** Simulates events on a small cluster.xml, as `picket simulate` does. */
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -17,7 +17,7 @@ export interface Written {
   readonly more?: string;
   /** Within `<heartbeat>`. */
   readonly heartbeat?: string;
-  /** `<fence>` of a node; a management controller each without it. */
+  /** The content of a node's `<fence>`. By default, each node has a BMC. */
   readonly fence?: (node: number) => string;
   /** More fence devices. */
   readonly devices?: string;
@@ -72,7 +72,7 @@ export function serviceOf({ services }: Simulated, id: string): ServiceOutcome {
   return found;
 }
 
-/** Names of the events of the story, in order. */
+/** The names of the events in the timeline, in order. */
 export function told({ story }: Simulated): readonly string[] {
   return story.map(({ name, node = '', service = '' }) =>
     `${name} ${service === '' ? node : service}`.trim(),

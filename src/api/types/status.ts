@@ -50,7 +50,10 @@ export const Condition = schemaOf<ReportedCondition>()(
     steps,
     action: optional(described(Step, 'The command to run first, if it is not in `steps`')),
     ends: optional(
-      list(object({ text: text(), steps, manual: optional(onlyTrue()) }), 'The ways in which a wait ends'),
+      list(
+        object({ text: text(), steps, manual: optional(onlyTrue()) }),
+        'The ways in which a wait ends, or the remedies for a warning',
+      ),
     ),
     reportedBy: optional(text('The member that published the warning, if not the queried node')),
     node: optional(text()),

@@ -90,6 +90,6 @@ function bounded(found: readonly ReportFile[], gaps: readonly Gap[]): Pick<HostP
   const left = found.filter((file) => !files.includes(file));
   return {
     files,
-    gaps: [...gaps, ...left.map(({ name }) => ({ what: name, why: 'left out: the report is too long' }))],
+    gaps: [...gaps, ...left.map(({ name }) => ({ what: name, why: 'omitted: the report is too large' }))],
   };
 }

@@ -11,6 +11,7 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { webPlaces } from '#src/api/web-links.ts';
+import { versionLine } from '#src/apps/cli/version.ts';
 import { harmless } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -20,7 +21,6 @@ import { commandFile, pageDirectory } from '#src/host/installation.ts';
 import { createLog, logForm } from '#src/host/log.ts';
 import { type Address, HostError, type Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { VERSION } from '#src/wire/version.ts';
 import { openAccess } from './access.ts';
 import { isLoopback, type Place } from './guard.ts';
 import { openLinkSocket } from './link-socket.ts';
@@ -61,7 +61,7 @@ function fail(line: string, code: number): never {
   process.exit(code);
 }
 
-function settings(): Settings {
+async function settings(): Promise<Settings> {
   try {
     const text = { type: 'string' } as const;
     const flag = { type: 'boolean', default: false } as const;
@@ -77,7 +77,7 @@ function settings(): Settings {
       },
     });
     if (values.help || values.version) {
-      process.stdout.write(values.help ? USAGE : `${VERSION}\n`);
+      process.stdout.write(values.help ? USAGE : `${await versionLine()}\n`);
       process.exit(0);
     }
     const { socket = process.env['PICKET_SOCKET'] || DEFAULT_SOCKET, certificate, key } = values;
@@ -194,7 +194,7 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
   if (whileUsed) clock.after(IDLE_CHECK_MS, () => void exitIfUnused());
 }
 
-const chosen = settings();
+const chosen = await settings();
 for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => process.exit(0));
 
 try {

@@ -3,6 +3,7 @@
  * does not start services, fence nodes or become a member.
  */
 import { parseArgs } from 'node:util';
+import { versionLine } from '#src/apps/cli/version.ts';
 import { harmless } from '#src/config/harmless.ts';
 import { loadKey } from '#src/config/key-file.ts';
 import type { DatagramSocket } from '#src/host/ports.ts';
@@ -11,7 +12,6 @@ import { createHost } from '#src/host/real-host.ts';
 import { createWitnessServer } from '#src/membership/witness/server.ts';
 import { readVote, writeVote } from '#src/membership/witness/vote-file.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
-import { VERSION } from '#src/wire/version.ts';
 
 const USAGE = `usage: picket-witness --cluster NAME [options]
 
@@ -41,7 +41,7 @@ function fail(line: string, code: number): never {
   process.exit(code);
 }
 
-function settings(): Settings {
+async function settings(): Promise<Settings> {
   try {
     const { values } = parseArgs({
       options: {
@@ -55,7 +55,7 @@ function settings(): Settings {
       },
     });
     if (values.help || values.version) {
-      process.stdout.write(values.help ? USAGE : `${VERSION}\n`);
+      process.stdout.write(values.help ? USAGE : `${await versionLine()}\n`);
       process.exit(0);
     }
     const port = Number(values.port);
@@ -99,7 +99,7 @@ async function run({ cluster, key, state, local }: Settings, host: Host): Promis
   notify.ready();
 }
 
-const chosen = settings();
+const chosen = await settings();
 const host = createHost({ logLevel: 'info', lendsPid: false });
 for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => process.exit(0));
 

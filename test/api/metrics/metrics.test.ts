@@ -1,4 +1,4 @@
-/** What Prometheus reads: the status and the events of a node as metrics, on its sockets and over TCP. */
+/** The Prometheus metrics for a node's status and events, on its sockets and over TCP. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -24,7 +24,7 @@ const told = async (document: StatusDocument, about: RegExp): Promise<readonly s
     (line) => about.test(line) && !line.startsWith('#') && !line.endsWith(' 0'),
   );
 
-test('a lost node, its fence and its services are told', async () => {
+test('reports a lost node, its fence and its services', async () => {
   expect(await told(wounded(), /"node2"|^picket_(?:quorate|members|warnings)/)).toEqual([
     'picket_warnings 1',
     'picket_quorate 1',
@@ -45,7 +45,7 @@ test('a lost node, its fence and its services are told', async () => {
   ]);
 });
 
-test('a node that joins has no quorum, and states of later versions are told as well', async () => {
+test('a joining node has no quorum, and states from later versions are reported', async () => {
   const joining = {
     view: null,
     state: 'joining' as const,
@@ -58,7 +58,7 @@ test('a node that joins has no quorum, and states of later versions are told as 
   expect(lines).toContain('picket_node_state{node="node1",state="asleep"} 1');
 });
 
-test('a resync is told by the node that has the disk in use', async () => {
+test('the node that uses a disk reports its resync', async () => {
   const degraded = [
     { service: 'vm:a', resource: 'drbd:r0', why: 'it is being resynced', percent: 40 },
     { service: 'vm:b', resource: 'drbd:r1', why: 'it is written here alone', percent: null },
@@ -70,7 +70,7 @@ test('a resync is told by the node that has the disk in use', async () => {
   ]);
 });
 
-test('lateness of heartbeats is told for each node and link, in seconds', async () => {
+test('heartbeat lateness is reported for each node and link, in seconds', async () => {
   const times = { count: 100, p50: 1, p99: 20, max: 1_500 };
   const timing = {
     keepalive: 1_000,
@@ -93,7 +93,7 @@ test('lateness of heartbeats is told for each node and link, in seconds', async 
   ]);
 });
 
-test('whatever a name holds, it stays in its label', () => {
+test('special characters in labels are escaped', () => {
   const samples = [{ labels: { service: 'a"} 1\nb\\' }, value: true }];
   expect(metricsText([{ name: 'x', help: 'About x.', type: 'gauge', samples }])).toBe(
     '# HELP x About x.\n# TYPE x gauge\nx{service="a\\"} 1\\nb\\\\"} 1\n',
@@ -181,7 +181,7 @@ test('events of earlier runs of the daemon are not counted again after its resta
   expect(lines).toContain('picket_events_total{event="peer.up"} 1');
 });
 
-test('every metric of the catalogue is told, where there is something to tell', async () => {
+test('every metric in the catalog is reported if it has a value', async () => {
   const times = { count: 1, p50: 1, p99: 1, max: 1 };
   const full = node(1, {
     health: [{ name: 'bridge', state: 'ok', since: NOW, why: '' }],
@@ -225,9 +225,9 @@ test('everyone on the host may read them', async () => {
   );
 });
 
-const PATIENCE = { timeout: 30_000 };
+const POLL = { timeout: 30_000 };
 
-/** A port of this host that is taken until the returned function is called. */
+/** Occupies a local port until `free` is called. */
 async function takenPort(): Promise<{ readonly port: number; readonly free: () => Promise<void> }> {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
@@ -235,7 +235,7 @@ async function takenPort(): Promise<{ readonly port: number; readonly free: () =
   return { port: (other.address() as AddressInfo).port, free };
 }
 
-test('over TCP there is nothing else, and an address that is taken is tried again', async () => {
+test('the TCP server serves only metrics, and retries an address that is in use', async () => {
   const { port, free } = await takenPort();
   const clock = handClock();
   const warnings: string[] = [];
@@ -247,13 +247,13 @@ test('over TCP there is nothing else, and an address that is taken is tried agai
     log,
   });
   onTestFinished(() => server.close());
-  await expect.poll(() => warnings, PATIENCE).toHaveLength(1);
-  expect(warnings[0]).toBe(`metrics are not served at 127.0.0.1 port ${port} yet: trying again`);
+  await expect.poll(() => warnings, POLL).toHaveLength(1);
+  expect(warnings[0]).toBe(`cannot serve metrics at 127.0.0.1 port ${port}; retrying`);
   await free();
   clock.advance(5_000);
 
   const url = `http://127.0.0.1:${port}`;
-  await expect.poll(() => fetch(`${url}/metrics`).catch(() => undefined), PATIENCE).toBeDefined();
+  await expect.poll(() => fetch(`${url}/metrics`).catch(() => undefined), POLL).toBeDefined();
   const found = await fetch(`${url}/metrics?x=1`);
   expect(found.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8');
   expect(await found.text()).toContain('\npicket_members 2\n');
