@@ -1,4 +1,4 @@
-/** What status tells of failures that cost a node. */
+/** What status reports for failures that take a node down. */
 import { failuresThatCostANode } from './night-one-lost.ts';
 
 failuresThatCostANode();

@@ -1,4 +1,4 @@
-/** What status tells of failures that leave both hosts up. */
+/** What status reports for failures that leave both hosts up. */
 import { failuresWithBothUp } from './night-both-up.ts';
 
 failuresWithBothUp();

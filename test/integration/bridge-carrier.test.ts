@@ -1,4 +1,4 @@
-/** The cable of the guests' bridge is pulled: what needs the bridge moves, although a guest's tap keeps the bridge up. */
+/** Services that need a bridge move when its uplink is unplugged, although a guest's tap keeps the bridge up. */
 import { expect, test } from 'vitest';
 import { BRIDGE } from '#test/lab/bridge.ts';
 import { picketd } from '#test/lab/picket.ts';
@@ -6,7 +6,7 @@ import { freshHosts, startedOn } from './hosts.ts';
 
 const story = freshHosts();
 
-test('a bridge whose way out has no carrier is unhealthy', { timeout: 120_000 }, async () => {
+test('a bridge whose uplink has no carrier is unhealthy', { timeout: 120_000 }, async () => {
   const { hosts } = story;
   const { lab } = hosts;
   const health = { name: 'bridge', xml: '<health name="bridge" carrier="brv"/>' };

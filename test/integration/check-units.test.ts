@@ -1,4 +1,4 @@
-/** `picket check` beside a real systemd: what it says of units. */
+/** The unit checks of `picket check`, against a real systemd. */
 import { expect, test } from 'vitest';
 import { BIN } from '#test/cli/run-cli.ts';
 import { bootSystemd, systemdMissing } from '#test/lab/systemd-hosts.ts';
@@ -15,38 +15,35 @@ const unit = (install = ''): string => `[Service]\nExecStart=/bin/sleep 1000\n${
 
 const missing = await systemdMissing();
 
-test.skipIf(missing)(
-  'units that are unknown, enabled or masked are told, and nothing is started',
-  async () => {
-    const hosts = await bootSystemd(['n1']);
-    try {
-      await hosts.write('n1', '/etc/systemd/system/shop.service', unit());
-      await hosts.write(
-        'n1',
-        '/etc/systemd/system/early.service',
-        unit('[Install]\nWantedBy=multi-user.target\n'),
-      );
-      await hosts.write('n1', '/etc/units.xml', FILE, 0o600);
-      await hosts.shell('n1', 'systemctl daemon-reload; systemctl enable early; systemctl mask gone');
-      const said = await hosts.shell('n1', `${BIN}/picket check /etc/units.xml 2>&1`, { timeout: 60_000 });
-      expect(said.split('\n').filter((line) => !line.includes('fence method'))).toEqual([
-        '/etc/units.xml:2:34: warning: systemd "shpo": systemd of this host knows no shpo.service (did you mean "shop.service"?)',
-        expect.stringMatching(
-          /:4:16: warning: systemd "early": early\.service is enabled: .*systemctl disable early\.service/,
-        ),
-        expect.stringMatching(
-          /:5:16: warning: systemd "gone": gone\.service is masked .*systemctl unmask gone\.service/,
-        ),
-        expect.stringMatching(
-          /:6:16: warning: systemd "shop\.socket": systemd of this host knows no shop\.socket/,
-        ),
-        '/etc/units.xml: 5 warnings (nodes: 1, services: 1)',
-      ]);
-      expect(await hosts.shell('n1', 'systemctl is-active shop early gone || true')).toBe(
-        'inactive\ninactive\ninactive',
-      );
-    } finally {
-      await hosts.lab.destroy();
-    }
-  },
-);
+test.skipIf(missing)('reports missing, enabled and masked units, and starts none of them', async () => {
+  const hosts = await bootSystemd(['n1']);
+  try {
+    await hosts.write('n1', '/etc/systemd/system/shop.service', unit());
+    await hosts.write(
+      'n1',
+      '/etc/systemd/system/early.service',
+      unit('[Install]\nWantedBy=multi-user.target\n'),
+    );
+    await hosts.write('n1', '/etc/units.xml', FILE, 0o600);
+    await hosts.shell('n1', 'systemctl daemon-reload; systemctl enable early; systemctl mask gone');
+    const output = await hosts.shell('n1', `${BIN}/picket check /etc/units.xml 2>&1`, { timeout: 60_000 });
+    expect(output.split('\n').filter((line) => !line.includes('fence method'))).toEqual([
+      '/etc/units.xml:2:34: warning: systemd "shpo": unit shpo.service does not exist on this host (did you mean "shop.service"?)',
+      expect.stringMatching(
+        /:4:16: warning: systemd "early": early\.service is enabled: .*systemctl disable early\.service/,
+      ),
+      expect.stringMatching(
+        /:5:16: warning: systemd "gone": gone\.service is masked .*systemctl unmask gone\.service/,
+      ),
+      expect.stringMatching(
+        /:6:16: warning: systemd "shop\.socket": unit shop\.socket does not exist on this host/,
+      ),
+      '/etc/units.xml: 5 warnings (nodes: 1, services: 1)',
+    ]);
+    expect(await hosts.shell('n1', 'systemctl is-active shop early gone || true')).toBe(
+      'inactive\ninactive\ninactive',
+    );
+  } finally {
+    await hosts.lab.destroy();
+  }
+});

@@ -1,7 +1,7 @@
 /**
- * Two nodes that can shoot each other, cut apart again and again. One round: the services are placed, the heartbeats cut, one
- * node is shot, the other runs everything; the network heals, the loser boots and joins. Who runs and who was shot is read
- * from the lab and the witnesses, not from Picket.
+ * Repeated fence races between two nodes. Each round places the services and cuts the heartbeats. One node is fenced and
+ * the survivor runs everything. Then the network recovers and the loser rejoins. The outcome is read from the lab and the
+ * witnesses, not from Picket.
  */
 
 import { chmod, cp, readFile, writeFile } from 'node:fs/promises';
@@ -28,7 +28,7 @@ import { overlaps, type Run, readRuns } from './witnessed.ts';
 export type Owners = Readonly<Record<'a' | 'b', string>>;
 
 export interface Cut {
-  /** Whose packets get lost first; undefined: both directions at one instant. */
+  /** The node whose packets are dropped first. If undefined, both directions fail simultaneously. */
   readonly first?: string;
   /** How much earlier, ms. */
   readonly by?: number;
@@ -41,14 +41,14 @@ export interface Outcome {
 
 export interface Duel {
   readonly lab: Lab;
-  /** Moves what is elsewhere. Resolves when both nodes say that all of it runs there. */
+  /** Relocates the services. Resolves when both nodes report them as running on these owners. */
   place(owners: Owners): Promise<void>;
   /**
-   * Cuts, and resolves when one node is off and the other runs both services. The loser has been powered on again and stays
-   * at its firmware. Rejects with what the daemons said if that does not come about within a minute.
+   * Cuts the links, and resolves when one node is off and its peer runs both services. The loser has been powered on again,
+   * but does not boot. Rejects with the daemons' output after a minute.
    */
   cut(how: Cut): Promise<Outcome>;
-  /** The network is well again, the loser boots; resolves when both are members. */
+  /** Restores the network and boots the loser. Resolves when both nodes are members. */
   heal(outcome: Outcome): Promise<void>;
   /** Resolves when both are members, and everything runs. */
   together(): Promise<void>;
@@ -60,12 +60,12 @@ export interface Duel {
 /** With `watchdogMs` each daemon feeds the watchdog of its BMC. */
 type Fencing = Pick<LabCluster, 'fence' | 'fenceDaemon' | 'watchdogMs'>;
 
-const PATIENCE_MS = 60_000;
-/** Between two looks at a daemon: it is not the daemon that is tested under load here. */
-const LOOK_MS = 50;
+const TIMEOUT_MS = 60_000;
+/** The polling interval, which keeps the test from loading the daemons. */
+const POLL_MS = 50;
 const SERVICES = ['a', 'b'] as const;
 
-/** Builds the lab and boots both; resolves when they are members. Rejects leaving nothing behind. */
+/** Builds the lab, boots both nodes, and resolves when they are members. Cleans up on failure. */
 export async function createDuel(fencing: Fencing): Promise<Duel> {
   const { watchdogMs } = fencing;
   const lab = await createLab({ password: PASSWORD, ...(watchdogMs && { smallBmc: { watchdogMs } }) });
@@ -77,9 +77,9 @@ export async function createDuel(fencing: Fencing): Promise<Duel> {
     await together(lab);
     return duel;
   } catch (error) {
-    const said = await lastOutput(lab);
+    const output = await lastOutput(lab);
     await lab.destroy();
-    throw withContext(said, error);
+    throw withContext(output, error);
   }
 }
 
@@ -95,7 +95,7 @@ async function install(lab: Lab, fencing: Fencing): Promise<void> {
   });
   await writeCluster(lab, {
     name: 'duel',
-    // Deadtime well above what a loaded machine makes a healthy node wait.
+    // The deadtime is well above the delays that a loaded machine causes.
     timing: { keepalive: '200ms', warntime: '700ms', deadtime: '1500ms', initdead: '20s' },
     rm: `  <rm auto_failback="off">\n${services.join('\n')}\n  </rm>`,
     ...fencing,
@@ -110,11 +110,11 @@ const statusOf = async (lab: Lab, node: string): Promise<StatusDocument | undefi
   try {
     return await getStatus(await lab.inside(node, SOCKET));
   } catch {
-    return undefined; // it is not up yet, or not any more
+    return undefined; // The daemon is not running.
   }
 };
 
-/** Resolves when all these nodes say that this is so. */
+/** Resolves when the status of each of these nodes matches. */
 async function agreed(
   lab: Lab,
   what: string,
@@ -129,13 +129,13 @@ async function agreed(
         const status = await statusOf(lab, node);
         seen.set(node, status);
         if (status === undefined || !fits(status)) {
-          await sleep(LOOK_MS);
+          await sleep(POLL_MS);
           return undefined;
         }
       }
       return true;
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
     async () => `${JSON.stringify([...seen])}\n${await lastOutput(lab)}`,
   );
 }
@@ -165,7 +165,7 @@ function assemble(lab: Lab): Duel {
         const wanted = owners[id.replace('service:', '') as keyof Owners];
         if (owner === wanted) continue;
         const { code, message } = await client.service({ verb: 'relocate', service: id, node: wanted });
-        // On a crowded machine a member may be missed meanwhile: what was asked for goes on.
+        // On a loaded machine a member may be missed briefly, but the relocation continues.
         if (code !== 'SUCCESS' && code !== 'AGAIN') throw new Error(`${id} to ${wanted}: ${message}`);
       }
       await agreed(lab, JSON.stringify(owners), nodes, ({ services }) =>
@@ -183,12 +183,12 @@ function assemble(lab: Lab): Duel {
       }
       const at = await lab.setFaults(partition(...nodes.map((node) => [node])));
       const [loser = '', another] = await until(
-        'one node to be shot',
+        'one node to be fenced',
         async () => {
           const gone = await dead();
           return gone.length > 0 ? gone : undefined;
         },
-        PATIENCE_MS,
+        TIMEOUT_MS,
         () => lastOutput(lab),
       );
       const survivor = nodes.find((node) => node !== loser) ?? '';
@@ -199,12 +199,12 @@ function assemble(lab: Lab): Duel {
         },
       );
       await until(
-        `${loser} to be told to power on`,
+        `the power-on command for ${loser}`,
         async () => {
           const orders = await lab.orders(loser);
           return orders.some((one) => one.at >= at && one.order === 'set power 1') ? true : undefined;
         },
-        PATIENCE_MS,
+        TIMEOUT_MS,
         () => lastOutput(lab),
       );
       return { survivor, loser };

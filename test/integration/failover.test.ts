@@ -1,4 +1,4 @@
-/** A node dies, is fenced by its BMC with fence_ipmilan, and its services run on the other. */
+/** A node dies and is fenced with fence_ipmilan, and its services move to the peer. */
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
@@ -27,7 +27,7 @@ test('a dead node is powered off before its services start on the other node', {
   );
   for (const event of starting) expect(event.sequence, event.name).toBeGreaterThan(fenced.sequence);
 
-  // The BMC is the witness that it was shot, and when.
+  // The BMC's log shows whether and when the node was fenced.
   const off = (await hosts.lab.orders('n2')).find(({ order }) => order === 'set power 0');
   expect(off?.at).toBeGreaterThanOrEqual(killed);
   expect(off?.at).toBeLessThanOrEqual(Math.min(...starting.map((event) => event.at)));
@@ -38,18 +38,18 @@ test('a dead node is powered off before its services start on the other node', {
     { id: 'service:base', state: 'started', owner: 'n1' },
   ]);
   expect(status.fences[0]).toMatchObject({ node: 'n2', state: 'fenced' });
-  // The witness is the truth: first on n2, then on n1, never both; and the other service never moved.
+  // The witnesses show that web ran on n2 and then on n1, never on both, and that base never moved.
   await hosts.witnessedOn('n1', 'web');
   expect(await hosts.witnessed('web')).toEqual(['n2', 'n1']);
   expect(await hosts.witnessed('base')).toEqual(['n1']);
 });
 
-test('a fenced node comes back, joins, and takes nothing away', { timeout: 120_000 }, async () => {
+test('a fenced node rejoins without taking services back', { timeout: 120_000 }, async () => {
   const { hosts } = story;
   const { n1 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n2', 1);
   const killed = await hosts.lab.kill('n2');
-  // Fencing with action reboot powers it on again; the lab boots it.
+  // The reboot action powers the node on again, and the lab boots it.
   await n1.wait(
     'n2 as a member again',
     (event) => event.name === 'peer.up' && event.node === 'n2' && event.at > killed,

@@ -1,4 +1,4 @@
-/** What the stories of fencing have in common: which agent drives the BMCs, and the truths that hold in each of them. */
+/** Shared by the fencing tests: the agents that control the BMCs, and the assertions that hold in every scenario. */
 import { expect } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Events } from '#test/lab/control.ts';
@@ -8,18 +8,18 @@ import type { Hosts } from './hosts.ts';
 
 export interface Driver {
   readonly agent: string;
-  /** Attributes with which it gives up on a BMC that does not answer in seconds: by itself fence_ipmilan takes 20. */
+  /** Attributes that make it time out within seconds. By default, fence_ipmilan waits 20 s for a BMC. */
   readonly impatient: Readonly<Record<string, string>>;
-  /** As it and Picket say it. */
+  /** The messages that the agent and Picket report. */
   readonly words: { readonly refused: RegExp; readonly silent: RegExp; readonly powerStays: RegExp };
 }
 
-/** Built in; it waits for nothing, and notices in 2 s that nobody answers. */
+/** The built-in agent, which has no fixed waits and detects an unresponsive BMC in 2 s. */
 export const IPMI: Driver = {
   agent: 'fence_ipmi',
   impatient: { agent: 'fence_ipmi' },
   words: {
-    refused: /refuses the password of user "admin"/,
+    refused: /rejected the password of user "admin"/,
     silent: /no answer from 10\.77\.2\.10\d \(UDP 623\)/,
     powerStays: /still reads on/,
   },
@@ -30,30 +30,32 @@ export const IPMILAN: Driver = {
   impatient: { agent: 'fence_ipmilan', power_timeout: '3' },
   words: {
     refused: /wrong user name or password/,
-    silent: /Connection timed out \(no answer/,
+    silent: /Connection timed out \(check the address/,
     powerStays: /the power stayed on|still reads on/,
   },
 };
 
-/** What `picket status` prints of a lost node, in one place: the sentence goes on with `state`. */
-function lost(node: string, by: string, state: string): RegExp {
-  return new RegExp(
-    `${node} is lost, and its services wait until it is fenced; fencing by ${by} ${state}.*` +
-      `\\n.*\\n(.*(until|next try):.*\\n)?.*ends when:.*(\\n +or: .*)*(picket confirm-down ${node}|switch ${node} off by hand)`,
-  );
+/** Any number of labeled lines below the summary of a problem. */
+const DETAILS = '(\\n  .*)*';
+/** Matches the problem that `picket status` prints for a lost node, up to the line that names the fencing node. */
+function lost(node: string, by: string, summary: string, cause?: string): string {
+  const causeLine = cause === undefined ? '' : `\\n +Cause: .*${cause}.*`;
+  return `CRITICAL +${node} ${summary}${causeLine}${DETAILS}\\n +(Until|Or): +${by} has fenced ${node}`;
 }
-
-/** `words` are what the last attempt met. What lasts ends with the way out, as an operator needs it. */
 export const statusSays = {
-  failing: (node: string, by: string, device: string, words: RegExp): RegExp =>
-    lost(node, by, `failed (once,|(twice|\\d+ times), the last time) with ${device}: .*(${words.source})`),
-  /** Without a way out: the node may be heard again meanwhile. */
-  shooting: (node: string, by: string): RegExp =>
-    new RegExp(`${node} is lost, and its services wait until it is fenced; fencing by ${by} is under way`),
-  waiting: (node: string, by: string, words: RegExp): RegExp => lost(node, by, `waits: .*(${words.source})`),
+  /** `error` matches the error of the last attempt. A failing fence must offer the operator a remedy. */
+  failing: (node: string, by: string, device: string, error: RegExp): RegExp =>
+    new RegExp(
+      lost(node, by, 'is lost, and fencing failed', `${device}: .*(${error.source})`) +
+        ` \\(failed (once|twice|\\d+ times) so far.*${DETAILS}(picket confirm-down ${node}|power off ${node} manually)`,
+    ),
+  /** No remedy is required while fencing proceeds normally. */
+  shooting: (node: string, by: string): RegExp => new RegExp(lost(node, by, 'is lost and is being fenced')),
+  waiting: (node: string, by: string, reason: RegExp): RegExp =>
+    new RegExp(lost(node, by, 'is lost, and fencing is delayed', `(${reason.source})`)),
 };
 
-/** Since then, what the BMC of the node was told to do with the power. */
+/** The power commands that the node's BMC has received since that time. */
 export async function powerOrders(lab: Lab, node: string, since = 0): Promise<readonly string[]> {
   const orders = await lab.orders(node);
   return orders.filter(({ at, order }) => at >= since && /^set power/.test(order)).map(({ order }) => order);
@@ -67,7 +69,7 @@ export async function fenceOf(events: Events, node: string, within?: number): Pr
   );
 }
 
-/** Every failed attempt at that node so far. */
+/** All failed attempts to fence the node so far. */
 export function failures(events: Events, node: string): readonly ClusterEvent[] {
   return events.seen.filter((event) => event.name === 'fence.failed' && event.node === node);
 }
@@ -77,7 +79,7 @@ export async function failed(events: Events, node: string, times = 1): Promise<r
   return failures(events, node);
 }
 
-/** As long as n2 is lost and not fenced: nothing of it has begun on n1, by its words, its records and the witness. */
+/** Asserts that n1 has not taken over web, according to its events, its status and the witness. */
 export async function nothingTakenOver(hosts: Hosts, n1: Events, since: number): Promise<void> {
   expect(startsOf(n1, 'web', since)).toEqual([]);
   const web = (await hosts.status('n1')).services.find(({ id }) => id === 'service:web');
@@ -86,8 +88,8 @@ export async function nothingTakenOver(hosts: Hosts, n1: Events, since: number):
 }
 
 /**
- * Waits until web, which n2 ran when it was lost at `since`, runs on n1; and judges: nothing began before the fence was
- * confirmed, nor before nothing of n2 ran any more; it never ran twice; and base never left n1.
+ * Waits until web runs on n1, after n2 was lost at `since`. Asserts that no start began before the fence was confirmed or
+ * before n2 was down, that web never ran twice, and that base never left n1.
  */
 export async function takenOver(
   hosts: Hosts,
@@ -115,7 +117,7 @@ export async function takenOver(
   return fenced ?? expect.fail('no fence');
 }
 
-/** Its starts and those of its resources, since then. */
+/** The start events of the service and its resources since that time. */
 function startsOf(events: Events, service: string, since: number): readonly ClusterEvent[] {
   return events.seen.filter(
     (event) => isOf(event, service, since) && /^(service|resource)\.start/.test(event.name),
@@ -126,7 +128,7 @@ function isOf(event: ClusterEvent, service: string, since: number): boolean {
   return event.service === `service:${service}` && event.at >= since;
 }
 
-/** Resolves with the time at which nothing of the node ran any more because its power went, ms. */
+/** Resolves with the time at which the node lost power, in ms. */
 export async function wentOff(lab: Lab, node: string, since: number): Promise<number> {
   return await until(`${node} to be off`, async () => {
     const log = await lab.powerLog(node);

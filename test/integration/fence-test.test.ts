@@ -1,4 +1,4 @@
-/** `picket fence --test` with BMCs that speak real RMCP+: login, status, privilege, and whose BMC it is. */
+/** `picket fence --test` against BMCs with real RMCP+: login, status, privilege and identity. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import type { FenceTestResult } from '#src/api/types/commands.ts';
@@ -9,10 +9,10 @@ import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 const story = freshHosts();
 const WRONG = 'n0t-the-passw0rd';
 
-/** As the BMC of the node at that index has it; see test/lab/bmc.ts. */
+/** The GUID of the BMC at this index; see test/lab/bmc.ts. */
 const uuid = (index: number): string => `a1234567-89ab-cdef-a123-45678900000${index}`;
 
-/** What the firmware of the machines says: that they are the ones with the BMCs of these indexes. */
+/** Makes the firmware of each host report the GUID of the BMC at the given index. */
 async function machines({ lab }: Hosts, ...indexes: readonly number[]): Promise<void> {
   for (const [at, node] of lab.nodes.entries()) {
     await mkdir(dmiDirectory(lab, node), { recursive: true });
@@ -27,7 +27,7 @@ async function tried(hosts: Hosts, at: string, node: string): Promise<FenceTestR
   return result;
 }
 
-test('the test tells a good way to fence from one that would fail, and switches nothing', {
+test('distinguishes a working fence path from a broken one, without changing the power state', {
   timeout: 240_000,
 }, async () => {
   const { hosts } = story;
@@ -35,7 +35,7 @@ test('the test tells a good way to fence from one that would fail, and switches 
   await machines(hosts, 0, 1);
   await bootBoth(hosts);
 
-  // Also when the coordinator, or the node itself, is the one that is asked.
+  // The test works both from the coordinator and from the target itself.
   for (const at of ['n1', 'n2']) {
     const result = await tried(hosts, at, 'n2');
     expect(result).toMatchObject({
@@ -43,7 +43,7 @@ test('the test tells a good way to fence from one that would fail, and switches 
       paths: [{ from: 'n1', ok: true, right: 'yes', belongs: 'yes' }],
     });
     expect(result.paths[0]?.result).toBe(
-      'reads on; may switch power (ADMINISTRATOR); is the device of n2 (same GUID)',
+      'reports on; power control allowed (ADMINISTRATOR); belongs to n2 (same GUID)',
     );
   }
   const [, n2] = (await hosts.status('n2')).nodes;
@@ -52,11 +52,11 @@ test('the test tells a good way to fence from one that would fail, and switches 
     /Fencing\n.*\n +n1 +yes.*\n +n2 +yes +tested .* ago\), took/,
   );
 
-  // Somebody has swapped the cables of the BMCs.
+  // The cables of the BMCs are swapped.
   await machines(hosts, 1, 0);
   const swapped = await tried(hosts, 'n1', 'n2');
   expect(swapped).toMatchObject({ code: 'FAIL', paths: [{ ok: false, belongs: 'no' }] });
-  expect(swapped.paths[0]?.result).toContain('is NOT the device of n2: it is that of n1: same GUID');
+  expect(swapped.paths[0]?.result).toContain('does NOT belong to n2: it belongs to n1 (same GUID)');
 
   // Both hosts report the same GUID, so it identifies neither of them.
   await machines(hosts, 1, 1);
@@ -66,13 +66,13 @@ test('the test tells a good way to fence from one that would fail, and switches 
   ]);
   await machines(hosts, 0, 1);
 
-  // A user who may look, but not switch: every check of its status is fine.
+  // A user without power control still passes every status check.
   await hosts.configure(2, { fence: { username: BMC_VIEWER } });
   const reloaded = await hosts.picket('n1', 'reload');
   expect(reloaded.code, reloaded.stdout + reloaded.stderr).toBe(0);
   const viewer = await tried(hosts, 'n1', 'n2');
   expect(viewer).toMatchObject({ code: 'FAIL', paths: [{ ok: false, right: 'no', belongs: 'yes' }] });
-  expect(viewer.paths[0]?.result).toContain('may NOT switch power: the user has the privilege USER');
+  expect(viewer.paths[0]?.result).toContain('power control NOT allowed: the user has USER privilege');
 
   await hosts.configure(3, { passwords: { n2: WRONG } });
   await hosts.picket('n1', 'reload');

@@ -1,4 +1,4 @@
-/** The BMC of a dead node is in trouble: nothing starts before it has proven that the node is off, and everyone can read why. */
+/** The BMC of a dead node has a fault. No service starts until the node is confirmed off, and status shows why. */
 import { expect, test } from 'vitest';
 import { thorough } from '#test/thorough.ts';
 import {
@@ -16,21 +16,21 @@ import {
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const story = freshHosts();
-/** Each trouble with both agents, or with one of them, in turn. */
+/** A thorough run tests each fault with both agents, and a normal run with one of them. */
 const either = <T>(ipmilan: T, ipmi: T, first: 'ipmilan' | 'ipmi'): readonly T[] =>
   thorough ? [ipmilan, ipmi] : [first === 'ipmi' ? ipmi : ipmilan];
-/** The node is dead: nobody is raced. */
+/** The node is dead, so there is no fence race. */
 const fenceDaemon = '<fence_daemon fence_delay="0" fence_loop_limit="0"/>';
 
 test.each([
   ...either(IPMILAN, IPMI, 'ipmilan').map((driver) => {
-    return { ...driver, reach: 'silent' as const, how: 'nothing answers' };
+    return { ...driver, reach: 'silent' as const, how: 'the BMC does not respond' };
   }),
   ...either(IPMILAN, IPMI, 'ipmi').map((driver) => {
-    return { ...driver, reach: 'refusing' as const, how: 'its port is closed' };
+    return { ...driver, reach: 'refusing' as const, how: 'the BMC port is closed' };
   }),
 ])(
-  '$how, $agent: it is said, tried again, and succeeds when the BMC is back',
+  '$how, $agent: the fence is reported as failing, is retried, and succeeds when the BMC recovers',
   {
     timeout: 150_000,
   },
@@ -53,7 +53,7 @@ test.each([
 );
 
 test.each(either(IPMILAN, IPMI, 'ipmilan'))(
-  'it refuses the password, $agent: it is said without showing it; the corrected file mends it',
+  'the BMC rejects the password, $agent: the error does not reveal it, and a corrected file fixes the fence',
   {
     timeout: 150_000,
   },
@@ -63,7 +63,7 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
     const wrong = 'n0t-the-passw0rd';
     await hosts.configure(1, { fence: { agent }, fenceDaemon, passwords: { n2: wrong } });
     const { n1 } = await bootBoth(hosts);
-    // Before it matters: the device check.
+    // The periodic device check reports the problem before a fence is needed.
     const early = await hosts.says('n1', /power-n2/);
     expect(early).toMatch(words.refused);
     const killed = await lab.kill('n2');
@@ -80,9 +80,9 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
   },
 );
 
-// The built-in agent does not wait itself: Picket's own readings after the shot have to be enough.
+// The built-in agent does not wait for the power to go off, so Picket's own status readings must suffice.
 test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
-  'it takes the order at once and $seconds s to obey, $agent: nothing starts in these',
+  'the BMC acknowledges immediately but powers off after $seconds s, $agent: no service starts in between',
   {
     timeout: 150_000,
   },
@@ -92,7 +92,7 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
     await hosts.configure(1, { fence: { agent }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setSlow('n2', { off: seconds });
-    // Its power stays on and it goes on running, cut off: only the lab's log can say that it stopped in time.
+    // The node is isolated but keeps running, so only the lab's log can show that it stopped in time.
     const cut = await lab.setFaults([
       { from: 'n1', to: 'n2' },
       { from: 'n2', to: 'n1' },
@@ -114,7 +114,7 @@ test.each(
     'ipmilan',
   ),
 )(
-  'it takes 10 s to acknowledge the order, $agent: patience is configured, and it succeeds',
+  'the BMC takes 10 s to acknowledge, $agent: the fence succeeds with a long enough timeout',
   {
     timeout: 150_000,
   },
@@ -132,7 +132,7 @@ test.each(
 );
 
 test.each(either(IPMILAN, IPMI, 'ipmi'))(
-  'it acknowledges "off" and does nothing, $agent: that is no fence',
+  'the BMC acknowledges "off" but does nothing, $agent: the fence fails',
   {
     timeout: 150_000,
   },
@@ -145,7 +145,7 @@ test.each(either(IPMILAN, IPMI, 'ipmi'))(
     const cut = await lab.cutLinks('n2', { bmc: true });
     for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(words.powerStays);
     await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.powerStays));
-    // It took the orders, and n2 runs web to this day.
+    // The BMC accepted the commands, but n2 is still running web.
     expect((await powerOrders(lab, 'n2', cut)).length).toBeGreaterThanOrEqual(2);
     expect(await lab.alive('n2')).toBe(true);
     await nothingTakenOver(hosts, n1, cut);

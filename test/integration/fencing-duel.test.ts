@@ -1,6 +1,6 @@
 /**
- * Both nodes live, both reach both BMCs, neither hears the other: both want to shoot. Each time exactly one of them survives,
- * with everything; the other comes back and joins; no service ever runs twice.
+ * Both nodes are alive and reach both BMCs, but lose each other's heartbeats, so both try to fence. In every round, exactly
+ * one node survives and runs everything, its peer rejoins, and no service ever runs twice.
  */
 
 import { expect, test } from 'vitest';
@@ -15,7 +15,7 @@ import { overlaps } from './witnessed.ts';
 
 const missing = await labMissing();
 
-/** Who carries more, in turn: n1, n2, n1 by its lower id, n2, n1 by its lower id. */
+/** The node with the higher fencing priority in each round: n1, n2, n1 (lower ID), n2, n1 (lower ID). */
 const WEIGHTS: readonly Owners[] = [
   { a: 'n1', b: 'n1' },
   { a: 'n2', b: 'n2' },
@@ -23,7 +23,7 @@ const WEIGHTS: readonly Owners[] = [
   { a: 'n2', b: 'n2' },
   { a: 'n2', b: 'n1' },
 ];
-/** The directions of the network do not always die at the same time. */
+/** The two directions of a link do not always fail at the same time. */
 const CUTS: readonly Cut[] = [
   {},
   { first: 'n1', by: 100 },
@@ -36,8 +36,8 @@ const CUTS: readonly Cut[] = [
 
 const at = <T>(list: readonly T[], index: number): T => list[index % list.length] as T;
 
-/** `late`: in the first round, before anybody has seen their power go, both BMCs cut it so many s after they said ok. */
-async function play(duel: Duel, rounds: number, late: number): Promise<readonly string[]> {
+/** `late` is the power-off delay of both BMCs, in seconds, in the first round, before Picket has measured one. */
+async function runRounds(duel: Duel, rounds: number, late: number): Promise<readonly string[]> {
   const survivors: string[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const [owners, how] = [at(WEIGHTS, round), at(CUTS, round)];
@@ -51,7 +51,7 @@ async function play(duel: Duel, rounds: number, late: number): Promise<readonly 
     });
     const { survivor, loser } = outcome;
     await duel.heal(outcome);
-    // Until the loser was back, nothing was on its way to the survivor.
+    // No power command reached the survivor before the loser rejoined.
     const log = await duel.lab.powerLog(survivor);
     expect(
       log.filter((one) => one.at >= since),
@@ -60,7 +60,7 @@ async function play(duel: Duel, rounds: number, late: number): Promise<readonly 
     expect(await powerOrders(duel.lab, survivor, since), what).toEqual([]);
     expect((await powerOrders(duel.lab, loser, since)).at(0), what).toBe('set power 0');
     const fate = (await duel.lab.powerLog(loser)).filter((one) => one.at >= since);
-    // An order that was answered too late is given again.
+    // A command that was acknowledged too late is repeated.
     expect(fate.map((one) => one.what).join(' '), what).toMatch(/^(off )+boot$/);
     expect(overlaps(await duel.runs()), what).toEqual([]);
     survivors.push(survivor);
@@ -68,16 +68,16 @@ async function play(duel: Duel, rounds: number, late: number): Promise<readonly 
   return survivors;
 }
 
-/** Power that goes at once makes the turns as short as they get: too short for a machine that runs all tests meanwhile. */
+/** An immediate power-off minimizes the fence delay, which is then too short for a machine that runs all tests. */
 const SHORTEST_TURNS = {
   ...IPMI,
-  delay: 'as short as it gets',
+  delay: 'minimal',
   fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
   rounds: 20,
   late: 0,
 };
 
-// Side by side: most of the time they wait, and a machine that is not idle is what they will meet.
+// These run concurrently because they mostly wait, and because real hosts are not idle either.
 test.skipIf(missing).concurrent.each([
   {
     ...IPMILAN,
@@ -109,8 +109,8 @@ test.skipIf(missing).concurrent.each([
   async ({ agent, fenceDaemon, rounds, late }) => {
     const duel = await createDuel({ fence: { agent }, fenceDaemon });
     try {
-      const survivors = await play(duel, rounds, late);
-      // Otherwise the weights, or the test, decide nothing.
+      const survivors = await runRounds(duel, rounds, late);
+      // If one node always won, the fencing priorities would be untested.
       expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
     } catch (error) {
       console.error(await duel.logs());
@@ -124,7 +124,7 @@ test.skipIf(missing).concurrent.each([
 test
   .skipIf(missing)
   .concurrent(
-    'where BMCs show their watchdogs a living node keeps its turn, and a dead one is not waited for',
+    'with readable BMC watchdogs, the fence delay applies to a live peer and is skipped for a dead one',
     { timeout: 900_000 },
     async () => {
       const duel = await createDuel({ fence: { agent: IPMI.agent }, watchdogMs: 60_000 });
@@ -135,16 +135,16 @@ test
         events = followEvents(await lab.inside('n2', SOCKET));
         await lab.kill('n1');
         await events.wait('the fence', ({ name }) => name === 'fence.succeeded');
-        const told = events.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
-        expect(told.slice(0, 4)).toEqual([
+        const names = events.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
+        expect(names.slice(0, 4)).toEqual([
           'fence.started',
           'fence.waiting',
           'fence.delay-skipped',
           'fence.shot',
         ]);
         await duel.together();
-        const survivors = await play(duel, thorough ? 20 : 2, 4);
-        // A node that a crowded machine has held up yields its turn: two rounds may have the same survivor.
+        const survivors = await runRounds(duel, thorough ? 20 : 2, 4);
+        // A node that stalls on a loaded machine yields, so two rounds may have the same survivor.
         if (thorough) expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
       } catch (error) {
         console.error(await duel.logs());

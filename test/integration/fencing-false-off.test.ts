@@ -37,7 +37,7 @@ test.each(thorough ? [IPMI, IPMILAN] : [IPMI])(
     await hosts.lab.setFalseOff('n2', 'always');
     await onN2(hosts, STALL_DAEMON);
 
-    expect(await outcome(n1, /reports off, but the node is alive: it answers ping/)).toBe('fence.failed');
+    expect(await outcome(n1, /reports off, but the node is alive: it responds to ping/)).toBe('fence.failed');
     await hosts.says('n1', /picket confirm-down n2 --although-power-is-on/);
     await nothingTakenOver(hosts, n1, since);
 

@@ -1,4 +1,4 @@
-/** More than one way to cut a node's power: the next method when one fails, two supplies, an agent that hangs. */
+/** Multiple ways to power off a node: a fallback method, two power supplies, and an agent that hangs. */
 import { expect, test } from 'vitest';
 import type { GeneratedMethod } from '#src/apps/cli/demo/cluster-xml.ts';
 import { bmcFence } from '#test/lab/picket.ts';
@@ -18,7 +18,7 @@ import {
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 const story = freshHosts();
-/** The node is dead, or can't shoot: nobody is raced. */
+/** The node is dead or cannot fence, so there is no fence race. */
 const fenceDaemon = '<fence_daemon fence_delay="0" fence_loop_limit="0"/>';
 
 function ipmi(hosts: Hosts, node: string, more: Readonly<Record<string, string>>): GeneratedMethod {
@@ -26,7 +26,7 @@ function ipmi(hosts: Hosts, node: string, more: Readonly<Record<string, string>>
   return { name: 'ipmi', lines: [{ device: `ipmi-${node}`, line: {}, fence }] };
 }
 
-/** Both supplies: off, off, proven, on, on. */
+/** Turns both supplies off, confirms that, and turns both on again. */
 function strips(node: string, all: readonly Strip[]): GeneratedMethod {
   const lines = (action: string): GeneratedMethod['lines'] =>
     all.map(({ fence }, index) => ({ device: `strip-${index}`, line: { plug: node, action }, fence }));
@@ -44,7 +44,7 @@ const ordersOf = async (all: readonly Strip[]): Promise<readonly string[]> => {
 };
 
 test.each([IPMILAN])(
-  'the BMC is silent, $agent: both outlets of the node are turned off, then on',
+  'the BMC does not respond, $agent: both outlets of the node are turned off, then on',
   {
     timeout: 150_000,
   },
@@ -74,7 +74,7 @@ test.each([IPMILAN])(
   },
 );
 
-test('one of two outlets stays on: the node lives, and nothing starts until both are off', {
+test('one of two outlets stays on: the node keeps running, and no service starts until both are off', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;
@@ -86,8 +86,8 @@ test('one of two outlets stays on: the node lives, and nothing starts until both
   await all[1]?.setWelded('n2', true);
   const cut = await lab.cutLinks('n2', { bmc: true });
   await failed(n1, 'n2');
-  // The first supply is off, the second feeds it: it runs web.
-  const words = /after the shot, status still reads on/;
+  // The first supply is off, but the second one keeps n2 and web running.
+  const words = /after the power-off command, status still reads on/;
   await hosts.says('n1', statusSays.failing('n2', 'n1', 'strips/strip-1', words));
   expect(await lab.alive('n2')).toBe(true);
   await nothingTakenOver(hosts, n1, cut);
@@ -98,7 +98,7 @@ test('one of two outlets stays on: the node lives, and nothing starts until both
 });
 
 test.each([IPMI])(
-  'an agent hangs and leaves children: all are gone at its deadline, then $agent succeeds',
+  'an agent hangs: it is killed with its children at the timeout, then $agent succeeds',
   {
     timeout: 150_000,
   },
@@ -115,17 +115,20 @@ test.each([IPMI])(
     await hosts.configure(1, { methods: (node) => [hang, ipmi(hosts, node, { agent })], fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     const killed = await lab.kill('n2');
-    await n1.wait('the shot', (event) => event.name === 'fence.shot' && event.data?.['device'] === 'hang');
+    await n1.wait(
+      'the power-off command',
+      (event) => event.name === 'fence.shot' && event.data?.['device'] === 'hang',
+    );
     await until('the agent and its children', async () => ((await running()) >= 5 ? true : undefined));
 
     const second = await n1.wait(
       'the second method',
       (event) => event.name === 'fence.shot' && event.data?.['device'] === 'ipmi-n2',
     );
-    // The shot and the reading after it hung: whoever is left is looked for when the next method has begun.
+    // Both the power-off command and the status query hung. No process may remain once the next method has begun.
     expect(await running()).toBe(0);
     const [failure, ...others] = failures(n1, 'n2');
-    expect(failure?.message).toMatch(/own\/hang failed: no answer from .*fence_hang within 3 s: connecting/);
+    expect(failure?.message).toMatch(/own\/hang failed: .*fence_hang timed out after 3 s: connecting/);
     expect(failure?.sequence).toBeLessThan(second.sequence);
     expect(others).toEqual([]);
     await takenOver(hosts, n1, killed);

@@ -1,4 +1,4 @@
-/** No device answers, and a person has made sure that the node is off: their word, and only that, takes the place of a fence. */
+/** When no fence device responds, only an operator's confirmation can replace the fence. */
 import { expect, test } from 'vitest';
 import {
   failed,
@@ -14,7 +14,7 @@ import { bootBoth, freshHosts } from './hosts.ts';
 const story = freshHosts();
 
 test.each([IPMI])(
-  'an operator confirms a node down that $agent can not reach',
+  'an operator confirms a node down that $agent cannot reach',
   {
     timeout: 150_000,
   },
@@ -27,7 +27,7 @@ test.each([IPMI])(
     });
     const { n1 } = await bootBoth(hosts);
 
-    // Not while it is heard.
+    // The confirmation is refused while the node sends heartbeats.
     const early = await hosts.picket('n1', 'confirm-down', 'n2', '--yes');
     expect([early.code, early.stdout + early.stderr]).toEqual([1, expect.stringContaining('n2 is alive')]);
 
@@ -37,7 +37,7 @@ test.each([IPMI])(
     await nothingTakenOver(hosts, n1, killed);
     await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.silent));
 
-    // Asked for the node's name, and given another one.
+    // The prompt asks for the node's name and receives a wrong one.
     const unsure = await lab.exec(
       'n1',
       ['sh', '-c', `printf 'n1\\n' | ${hosts.command('confirm-down', 'n2')}`],
@@ -57,7 +57,7 @@ test.each([IPMI])(
     expect(await hosts.says('n1', /n2 +fenced/)).toMatch(/confirmed down by \S+/);
     expect((await hosts.status('n1')).fences[0]).toMatchObject({ state: 'fenced', method: 'operator' });
 
-    // The device works again, and nobody uses it any more; the node comes back by its button.
+    // The device recovers but is no longer used. The node is powered on manually.
     await lab.setReach('n2', 'well');
     await hosts.boot('n2');
     await hosts.together('n1');

@@ -1,4 +1,4 @@
-/** A dead node's BMC works: off is proven, reboot brings the node back, off leaves it off. */
+/** Fencing with a working BMC: `reboot` powers the node on again, and `off` leaves it off. */
 import { expect, test } from 'vitest';
 import { bmcFence } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
@@ -8,7 +8,7 @@ import { bootBoth, freshHosts } from './hosts.ts';
 const story = freshHosts();
 
 test.each([IPMILAN, IPMI])(
-  'reboot by $agent: off, proven, recorded, on again; the node joins again',
+  'reboot with $agent: the node is powered off, confirmed off and powered on, and it rejoins',
   {
     timeout: 120_000,
   },
@@ -28,15 +28,15 @@ test.each([IPMILAN, IPMI])(
       'off',
       'boot',
     ]);
-    // In this order: nobody powers on what is not recorded as off.
-    const told = n1.seen.filter(({ name, at }) => name.startsWith('fence.') && at >= killed);
-    expect(told.map(({ name, data }) => [name, data?.['action']].join(' ').trim())).toEqual([
+    // A node is powered on only after it has been recorded as off.
+    const fenceEvents = n1.seen.filter(({ name, at }) => name.startsWith('fence.') && at >= killed);
+    expect(fenceEvents.map(({ name, data }) => [name, data?.['action']].join(' ').trim())).toEqual([
       ...['fence.started', 'fence.waiting', 'fence.shot off', 'fence.succeeded'],
       ...['fence.shot on', 'fence.powered-on'],
     ]);
     const status = await hosts.status('n1');
     expect(status.fences[0]).toMatchObject({ node: 'n2', state: 'fenced', by: 'n1', method: 'power' });
-    // It is a member by one link already; the other one follows.
+    // The node joins as soon as one link is up, and the second link follows.
     await until('no warning', async () =>
       (await hosts.status('n1')).warnings.length === 0 ? true : undefined,
     );
@@ -44,7 +44,7 @@ test.each([IPMILAN, IPMI])(
 );
 
 test.each([IPMI])(
-  'off by $agent: the node stays off, and status says that it does',
+  'off with $agent: the node stays off, and status shows it as fenced',
   {
     timeout: 120_000,
   },
@@ -65,7 +65,7 @@ test.each([IPMI])(
     expect(await hosts.says('n1', /n2 +fenced/)).toMatch(/fenced by n1 with ipmi: status read off twice/);
     expect(await powerOrders(lab, 'n2', killed)).toEqual(['set power 0']);
 
-    // Somebody presses the button.
+    // An operator presses the power button.
     await hosts.boot('n2');
     await hosts.together('n1');
     expect(await hosts.witnessed('web')).toEqual(['n2', 'n1']);

@@ -1,4 +1,4 @@
-/** The target of a fence is heard again before the fence is done: who shoots then, who doesn't, and what becomes of services. */
+/** The target of a fence sends heartbeats again before the fence has finished. */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { failed, failures, IPMILAN, powerOrders, statusSays, takenOver } from './fence-story.ts';
@@ -6,13 +6,13 @@ import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 const story = freshHosts();
 
-/** To the daemon alone; its services run on. */
+/** Signals only the daemon, so its services keep running. */
 async function signal(hosts: Hosts, node: string, name: 'STOP' | 'CONT'): Promise<void> {
   const { code, stderr } = await hosts.lab.exec(node, ['pkill', `-${name}`, '-f', 'picketd']);
   expect(code, stderr).toBe(0);
 }
 
-/** Nobody shot, nothing moved, both are members with the boots that they began with. */
+/** Asserts that no node was fenced or rebooted, no service moved, and both nodes are members. */
 async function asBefore(hosts: Hosts): Promise<void> {
   await hosts.together('n1');
   await hosts.together('n2');
@@ -29,7 +29,7 @@ async function asBefore(hosts: Hosts): Promise<void> {
   expect(await hosts.witnessed('base')).toEqual(['n1']);
 }
 
-test('the same boot is heard again while n1 lets it go first: nobody is shot, nothing moves', {
+test('the same boot resumes heartbeats during the fence delay: no node is fenced and no service moves', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;
@@ -37,21 +37,21 @@ test('the same boot is heard again while n1 lets it go first: nobody is shot, no
   const { n1 } = await bootBoth(hosts);
   await signal(hosts, 'n2', 'STOP');
   await n1.wait('the wait', (event) => event.name === 'fence.waiting' && event.node === 'n2');
-  const first = /lets the other go first: node 2 carries more/;
+  const first = /yielding to the peer because node 2 has the higher fencing priority/;
   const shown = await hosts.says('n1', statusSays.waiting('n2', 'n1', first));
-  expect(shown).toMatch(/until: .* left\)/);
+  expect(shown).toMatch(/Next: +deadline at .* \(in .*\)/);
   const due = (await hosts.status('n1')).waits.find(({ what }) => what.startsWith('n2 is lost'))?.until ?? 0;
   expect(due).toBeGreaterThan(0);
   await signal(hosts, 'n2', 'CONT');
   await asBefore(hosts);
-  // Nor is anybody shot when the time is over.
+  // No fence follows when the delay expires either.
   await until('the end of the wait', () => (Date.now() > due + 2_000 ? true : undefined), 60_000);
   await asBefore(hosts);
   expect(n1.seen.filter(({ name }) => name === 'fence.shot')).toEqual([]);
   expect((await hosts.status('n1')).waits).toEqual([]);
 });
 
-test('the network heals while neither has a working shot: both go on as if nothing had been', {
+test('the network recovers before either node can fence: both continue unaffected', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;
@@ -61,7 +61,7 @@ test('the network heals while neither has a working shot: both go on as if nothi
     fenceDaemon: '<fence_daemon fence_delay="60" fence_loop_limit="0"/>',
   });
   const { n2 } = await bootBoth(hosts);
-  // n2 carries more and shoots at once, into the void.
+  // n2 has the higher fencing priority and fences immediately, but the BMC does not respond.
   await lab.setReach('n1', 'silent');
   await lab.setFaults([
     { from: 'n1', to: 'n2' },
@@ -74,7 +74,7 @@ test('the network heals while neither has a working shot: both go on as if nothi
 });
 
 test.each([IPMILAN])(
-  'a new boot is heard while the shot is in the air, $agent: it joins nothing, dies, and joins after',
+  'the node reboots while the power-off is pending, $agent: it joins only after the fence',
   {
     timeout: 150_000,
   },
@@ -88,13 +88,13 @@ test.each([IPMILAN])(
     const { n1 } = await bootBoth(hosts);
     await lab.setSlow('n2', { off: 12 });
     const killed = await lab.kill('n2');
-    await n1.wait('the shot', (event) => event.name === 'fence.shot' && event.node === 'n2');
+    await n1.wait('the power-off command', (event) => event.name === 'fence.shot' && event.node === 'n2');
     const again = await hosts.boot('n2');
     await n1.wait(
-      'n2 to be heard',
+      'a heartbeat from n2',
       (event) => event.name === 'peer.up' && event.node === 'n2' && event.at > killed,
     );
-    // Off is on its way to it: n1 does not take it in before that is over.
+    // n1 does not admit n2 while the power-off is pending.
     const status = await hosts.status('n1');
     expect(status.view?.members).toEqual(['n1']);
     expect(status.services.find(({ id }) => id === 'service:web')?.state).not.toBe('starting');
@@ -103,7 +103,7 @@ test.each([IPMILAN])(
     await lab.setSlow('n2', {});
     const fenced = await takenOver(hosts, n1, killed, 60_000);
     expect(fenced.name).toMatch(/^(fence\.succeeded|node\.fenced)$/);
-    // The boot in between ran nothing and was in no view.
+    // The intermediate boot ran no services and joined no view.
     expect(again.seen.filter(({ name }) => name === 'view.active')).toEqual([]);
     await hosts.together('n1');
     const fates = (await lab.powerLog('n2')).map(({ what }) => what);
@@ -113,7 +113,7 @@ test.each([IPMILAN])(
   },
 );
 
-test('a new boot is heard while no device answers: it is the proof, and nobody shoots it', {
+test('the node reboots while no device responds: the new boot replaces the fence', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;

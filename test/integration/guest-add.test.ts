@@ -8,7 +8,7 @@ import { type LibvirtHosts, libvirtMissing } from '#test/lab/libvirt.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 
 const missing = await libvirtMissing();
-/** Without ssh between the hosts: libvirt listens on TCP there. */
+/** The hosts have no SSH access to each other, so libvirt listens on TCP. */
 const BY_TCP = 'migration_uri=qemu+tcp://%s/system';
 const RM = `  <rm auto_failback="off">
     <failoverdomains>
@@ -33,10 +33,10 @@ afterEach(async ({ task }) => {
   await lab.destroy();
 });
 
-const asked = async (node: string, ...words: readonly string[]): Promise<unknown> =>
-  JSON.parse((await both.picket(node, ...words, '--json')).stdout);
+const query = async (node: string, ...args: readonly string[]): Promise<unknown> =>
+  JSON.parse((await both.picket(node, ...args, '--json')).stdout);
 
-/** The definition of a guest of the lab, with other words in it, known to that host. */
+/** Defines a lab guest on the node, with these replacements in its XML. */
 async function defineLike(
   node: string,
   name: string,
@@ -48,13 +48,13 @@ async function defineLike(
   await both.virsh(node, 'define', xmlFile);
 }
 
-test.skipIf(missing)('a running guest is added after a look at both hosts, and goes on', async () => {
+test.skipIf(missing)('a running guest is added after both hosts are checked, and keeps running', async () => {
   const guest = await hosts.addGuest('web0');
   await guest.define('n1');
   await both.virsh('n1', 'start', 'web0');
   await guest.ticks();
 
-  const listed = (await asked('n2', 'guest', 'list')) as GuestsResult;
+  const listed = (await query('n2', 'guest', 'list')) as GuestsResult;
   expect(listed.guests).toMatchObject([
     { name: 'web0', service: null, on: [{ node: 'n1', state: 'running', autostart: false }] },
   ]);
@@ -62,7 +62,9 @@ test.skipIf(missing)('a running guest is added after a look at both hosts, and g
   // There is no ssh between the hosts, which a migration would need.
   const refused = await both.picket('n1', 'guest', 'add', 'web0', '--yes');
   expect(refused.code).toBe(1);
-  expect(refused.stderr).toMatch(/n2: n1 can't reach libvirt of n2 \(qemu\+ssh:.*on n1 as root: ssh-copy-id/);
+  expect(refused.stderr).toMatch(
+    /n2: n1 cannot reach libvirt on n2 \(qemu\+ssh:.*on n1 as root: ssh-copy-id/,
+  );
 
   const plan = await both.picket(
     'n2',
@@ -76,9 +78,9 @@ test.skipIf(missing)('a running guest is added after a look at both hosts, and g
     '--dry-run',
   );
   expect(plan.stderr).toBe('');
-  expect(plan.stdout).toContain('web0 runs on n1');
-  expect(plan.stdout).toContain('n2: can run and migrate there');
-  expect(plan.stdout).toContain('warning: disk vda (/run/luns/web0): whether it is the same disk');
+  expect(plan.stdout).toContain('web0 is running on n1');
+  expect(plan.stdout).toContain('n2: can run on and migrate to this node');
+  expect(plan.stdout).toContain('warning: cannot verify that disk vda (/run/luns/web0) is the same disk');
   expect(plan.stdout).toMatch(/^-.*config_version="1"/m);
   expect(plan.stdout).toMatch(/^\+.*config_version="2"/m);
   expect(plan.stdout).toContain(
@@ -95,16 +97,16 @@ test.skipIf(missing)('a running guest is added after a look at both hosts, and g
   expect(after).toContain('<!-- guests come here -->');
   await both.startedOn('vm:web0', 'n1');
   expect(await both.virsh('n1', 'domstate', 'web0')).toBe('running');
-  const managed = (await asked('n1', 'guest', 'list')) as GuestsResult;
+  const managed = (await query('n1', 'guest', 'list')) as GuestsResult;
   expect(managed.guests).toMatchObject([{ name: 'web0', service: 'vm:web0' }]);
   await guest.ticks();
   expect((await guest.console()).filter(({ word }) => word === 'UP')).toHaveLength(1);
 
   const again = await both.picket('n1', 'guest', 'add', 'web0', '--yes');
-  expect(again.stderr).toContain('web0 is in cluster.xml already: vm:web0');
+  expect(again.stderr).toContain('web0 is already in cluster.xml (vm:web0)');
 });
 
-test.skipIf(missing)('what keeps a guest from running on a host is named, with the way out', async () => {
+test.skipIf(missing)('reports what prevents a guest from running on a host, with a remedy', async () => {
   const interfaceXml = "<interface type='bridge'><source bridge='brx'/></interface>";
   await defineLike(
     'n1',
@@ -118,35 +120,42 @@ test.skipIf(missing)('what keeps a guest from running on a host is named, with t
   await lab.exec('n1', ['ip', 'link', 'add', 'brx', 'type', 'bridge']);
   const { code, stderr } = await both.picket('n1', 'guest', 'add', 'odd', '--set', BY_TCP, '--yes');
   expect(code).toBe(1);
-  expect(stderr).toMatch(/libvirt of n1 starts it by itself .*on n1: virsh autostart --disable odd/);
+  expect(stderr).toMatch(
+    /libvirt on n1 starts the guest automatically .*on n1: virsh autostart --disable odd/,
+  );
   for (const node of lab.nodes) {
-    expect(stderr).toMatch(new RegExp(`${node}: disk vda: there is no /run/luns/nowhere`));
-    expect(stderr).toMatch(new RegExp(`${node}: it needs 4194304 MiB, and this host has`));
+    expect(stderr).toMatch(new RegExp(`${node}: disk vda: /run/luns/nowhere does not exist`));
+    expect(stderr).toMatch(new RegExp(`${node}: the guest needs 4194304 MiB, but this host has only`));
   }
-  expect(stderr).toContain('n2: there is no bridge brx (make the bridge brx on this host');
-  expect(stderr).not.toContain('n1: there is no bridge');
+  expect(stderr).toContain('n2: bridge brx does not exist (create bridge brx on this host');
+  expect(stderr).not.toContain('n1: bridge brx does not exist');
 
-  const local = (await asked('n1', 'guest', 'add', 'odd', '--disk-drbd', 'r7')) as GuestAddResult;
+  const local = (await query('n1', 'guest', 'add', 'odd', '--disk-drbd', 'r7')) as GuestAddResult;
   expect(local.ok).toBe(false);
-  expect(local.problems.join('\n')).toContain('n1: drbdadm does not know the resource r7 here');
+  expect(local.problems.join('\n')).toContain('n1: DRBD resource r7 is not defined on this host');
   expect(await readFile(`${lab.shared}/cluster.xml`, 'utf8')).toContain('config_version="1"');
 });
 
-test.skipIf(missing)('doctor finds another guest of the same name, and a file of one host', async () => {
-  await defineLike('n1', 'twin');
-  const text = await readFile(`${lab.shared}/twin.xml`, 'utf8');
-  const other = text
-    .replace(/<uuid>.*<\/uuid>/, '<uuid>12345678-1234-4234-8234-123456789abc</uuid>')
-    .replace("type='block'", "type='file'")
-    .replace("source dev='/run/luns/twin'", `source file='${lab.shared}/twin.raw'`);
-  await writeFile(`${lab.shared}/other.xml`, other);
-  await both.virsh('n2', 'define', `${lab.shared}/other.xml`);
-  const { code, stdout } = await both.picket('n2', 'doctor', 'twin');
-  expect(code).toBe(1);
-  expect(stdout).toMatch(/^n1:\n {2}warning: libvirt's hook of Picket is not installed/);
-  expect(stdout).toContain('error: another guest there has its name (12345678-1234-4234-8234-123456789abc;');
+test.skipIf(missing)(
+  'doctor finds a different guest with the same name, and a disk on local storage',
+  async () => {
+    await defineLike('n1', 'twin');
+    const text = await readFile(`${lab.shared}/twin.xml`, 'utf8');
+    const other = text
+      .replace(/<uuid>.*<\/uuid>/, '<uuid>12345678-1234-4234-8234-123456789abc</uuid>')
+      .replace("type='block'", "type='file'")
+      .replace("source dev='/run/luns/twin'", `source file='${lab.shared}/twin.raw'`);
+    await writeFile(`${lab.shared}/other.xml`, other);
+    await both.virsh('n2', 'define', `${lab.shared}/other.xml`);
+    const { code, stdout } = await both.picket('n2', 'doctor', 'twin');
+    expect(code).toBe(1);
+    expect(stdout).toMatch(/^n1:\n {2}warning: Picket's libvirt hook is not installed/);
+    expect(stdout).toContain(
+      'error: a different guest on that node has the same name (UUID 12345678-1234-4234-8234-123456789abc instead of',
+    );
 
-  await both.virsh('n1', 'undefine', 'twin');
-  const file = await both.picket('n2', 'doctor', 'twin');
-  expect(file.stdout).toMatch(/disk vda: .*twin.raw lies on a file system of this host alone/);
-});
+    await both.virsh('n1', 'undefine', 'twin');
+    const file = await both.picket('n2', 'doctor', 'twin');
+    expect(file.stdout).toMatch(/disk vda: .*twin.raw is on a local file system/);
+  },
+);

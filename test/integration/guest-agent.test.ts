@@ -1,4 +1,4 @@
-/** The `vm` agent on a host with a real libvirt and real guests, and what happens to both behind its back. */
+/** The `vm` agent with a real libvirt and real guests, including changes that are made outside Picket. */
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
@@ -41,18 +41,18 @@ async function addGuest(options: Parameters<GuestBed['hosts']['addGuest']>[1] = 
   };
 }
 
-async function said(guest: Guest, word: string): Promise<number> {
+async function countOf(guest: Guest, word: string): Promise<number> {
   return (await guest.console()).filter((line) => line.word === word).length;
 }
 
 describe('start and stop', () => {
   it.skipIf(missing)(
-    'begin with a definition and end with the power button; twice makes no difference',
+    'starts from a definition and stops through the power button; both are idempotent',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       expect(await monitor(0, { probe: true })).toEqual({
         status: 'not-running',
-        reason: 'libvirt knows no such guest',
+        reason: 'the guest is not defined in libvirt',
       });
       expect(await start()).toEqual({ ok: true });
       expect(await start()).toEqual({ ok: true });
@@ -60,7 +60,7 @@ describe('start and stop', () => {
       expect(await monitor(10)).toEqual({ status: 'running', reason: '' });
       expect(await stop()).toEqual({ ok: true });
       expect(await stop()).toEqual({ ok: true });
-      expect([await state(), await said(guest, 'UP'), await said(guest, 'POWER-BUTTON')]).toEqual([
+      expect([await state(), await countOf(guest, 'UP'), await countOf(guest, 'POWER-BUTTON')]).toEqual([
         'shut off (shutdown)',
         1,
         1,
@@ -69,7 +69,7 @@ describe('start and stop', () => {
   );
 
   it.skipIf(missing)(
-    'a guest that does not heed the button is destroyed in the end, unless that is forbidden',
+    'a guest that ignores the power button is destroyed, unless no_kill is set',
     async () => {
       const { guest, start, stop, state } = await addGuest({ deaf: true });
       expect(await start()).toEqual({ ok: true });
@@ -77,7 +77,7 @@ describe('start and stop', () => {
       expect(await stop({ attributes: { shutdown_timeout: '1s', no_kill: 'yes' } })).toEqual({
         ok: false,
         timedOut: false,
-        reason: 'the guest is running (booted) after 1 s, and no_kill forbids to destroy it',
+        reason: 'the guest is running (booted) after 1 s, and no_kill prevents destroying it',
       });
       expect(await state()).toBe('running (booted)');
       expect(await stop({ attributes: { shutdown_timeout: '1s' } })).toEqual({ ok: true });
@@ -85,12 +85,13 @@ describe('start and stop', () => {
     },
   );
 
-  it.skipIf(missing)('need a definition, of this guest', async () => {
+  it.skipIf(missing)('a start requires a definition of this guest', async () => {
     const { guest, start } = await addGuest();
     const other = await addGuest();
     expect(await start({ attributes: { xmlfile: '' } })).toMatchObject({
       ok: false,
-      reason: 'libvirt does not know the guest here, and neither xmlfile nor path leads to a definition',
+      reason:
+        'the guest is not defined in libvirt on this node, and no definition was found through xmlfile or path',
     });
     expect(await start({ attributes: { xmlfile: other.guest.xmlFile } })).toMatchObject({
       reason: `${other.guest.xmlFile} defines "${other.guest.name}", not "${guest.name}"`,
@@ -100,7 +101,7 @@ describe('start and stop', () => {
     });
   });
 
-  it.skipIf(missing)('take away what libvirt would do by itself at boot', async () => {
+  it.skipIf(missing)("a start disables libvirt's autostart", async () => {
     const { guest, start } = await addGuest();
     await guest.define(NODE);
     await bed.hosts.virsh(NODE, 'autostart', guest.name);
@@ -109,7 +110,7 @@ describe('start and stop', () => {
   });
 
   it.skipIf(missing)(
-    'a guest that was paused by hand is reported, is booted again by a start, and does not block a stop',
+    'a manually paused guest is reported, is booted again by a start, and does not block a stop',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
@@ -117,27 +118,27 @@ describe('start and stop', () => {
       await bed.hosts.virsh(NODE, 'suspend', guest.name);
       expect(await monitor(10)).toEqual({
         status: 'degraded',
-        reason: `the guest is paused (user): virsh resume ${guest.name} lets it go on`,
+        reason: `the guest is paused (user); resume it with virsh resume ${guest.name}`,
       });
       expect(await start()).toEqual({ ok: true });
       await guest.ticks();
       await bed.hosts.virsh(NODE, 'suspend', guest.name);
       expect(await stop()).toEqual({ ok: true });
-      expect([await state(), await said(guest, 'UP')]).toEqual(['shut off (destroyed)', 2]);
+      expect([await state(), await countOf(guest, 'UP')]).toEqual(['shut off (destroyed)', 2]);
     },
   );
 
-  it.skipIf(missing)('a memory that libvirt saved is not used: the disk may have changed since', async () => {
+  it.skipIf(missing)('a managed save image is not used, because the disk may have changed', async () => {
     const { guest, start } = await addGuest();
     await start();
     await guest.ticks();
     await bed.hosts.virsh(NODE, 'managedsave', guest.name);
     expect(await start()).toEqual({ ok: true });
     await guest.ticks();
-    expect(await said(guest, 'UP')).toBe(2);
+    expect(await countOf(guest, 'UP')).toBe(2);
   });
 
-  it.skipIf(missing)('with `snapshot` the guest is saved and goes on, once', async () => {
+  it.skipIf(missing)('with `snapshot`, the guest is saved and resumed only once', async () => {
     const { guest, start, stop, state } = await addGuest();
     const attributes = { snapshot: `${bed.lab.shared}/` };
     await start({ attributes });
@@ -146,15 +147,15 @@ describe('start and stop', () => {
     expect(await state()).toBe('shut off (saved)');
     expect(await start({ attributes })).toEqual({ ok: true });
     await guest.ticks();
-    expect(await said(guest, 'UP')).toBe(1);
+    expect(await countOf(guest, 'UP')).toBe(1);
     await bed.hosts.virsh(NODE, 'destroy', guest.name);
     await start({ attributes });
     await guest.ticks();
-    expect(await said(guest, 'UP')).toBe(2);
+    expect(await countOf(guest, 'UP')).toBe(2);
   });
 
   it.skipIf(missing)(
-    'a start waits until `status_program` is content; a look at depth 10 asks it too',
+    'a start waits until `status_program` succeeds, and a monitor at depth 10 also runs it',
     async () => {
       const { guest, start, monitor } = await addGuest();
       const flag = `${bed.lab.shared}/${guest.name}.well`;
@@ -165,7 +166,7 @@ describe('start and stop', () => {
       expect(await start({ attributes, timeout: 6_000 })).toEqual({
         ok: false,
         timedOut: true,
-        reason: `the guest runs, but does not work: status_program: no answer of ${guest.name} (exit code 3)`,
+        reason: `the guest is running but not healthy: status_program: no answer of ${guest.name} (exit code 3)`,
       });
       expect(await monitor(0, { attributes })).toMatchObject({ status: 'running' });
       expect(await monitor(10, { attributes })).toMatchObject({ status: 'failed' });
@@ -176,8 +177,8 @@ describe('start and stop', () => {
   );
 });
 
-describe('libvirt is asked by its own protocol', () => {
-  it.skipIf(missing)('so a guest starts, is looked at and stops without any program', async () => {
+describe("libvirt's native protocol", () => {
+  it.skipIf(missing)('starts, monitors and stops a guest without running any program', async () => {
     const { operation } = await addGuest();
     const { ports, ...rest } = await operation();
     const run = vi.fn(ports.commands.run);
@@ -189,7 +190,7 @@ describe('libvirt is asked by its own protocol', () => {
     expect(run).not.toHaveBeenCalled();
   });
 
-  it.skipIf(missing)('and says what virsh says', async () => {
+  it.skipIf(missing)('returns the same results as virsh', async () => {
     const { guest, operation, start, stop } = await addGuest();
     const { ports } = await operation();
     const { dial } = virshPorts(ports.commands.run).commands;
@@ -200,7 +201,7 @@ describe('libvirt is asked by its own protocol', () => {
         if (answer?.kind === 'done' && (answer.state ?? answer.job) !== undefined)
           return { state: answer.state, job: answer.job };
         // Guests are listed in any order.
-        return args[0] === 'list' ? wordsOf(answer).split('\n').toSorted() : wordsOf(answer);
+        return args[0] === 'list' ? normalize(answer).split('\n').toSorted() : normalize(answer);
       };
       expect(heard(own)).toEqual(heard(virsh));
     };
@@ -226,35 +227,38 @@ describe('libvirt is asked by its own protocol', () => {
   });
 });
 
-/** What is read of it: virsh has words of its own for a guest that is not there. */
-function wordsOf(answer: Answer | undefined): string {
+/** Normalizes an answer, because virsh has its own message for an undefined guest. */
+function normalize(answer: Answer | undefined): string {
   if (answer?.kind === 'refused' && isAbsent(answer)) return 'absent';
   return answer?.kind === 'done'
     ? answer.stdout.trim().replaceAll(/ +/g, ' ')
     : `${answer?.kind}: ${answer?.words}`;
 }
 
-describe('behind its back', () => {
-  it.skipIf(missing)('a guest whose QEMU is killed is noticed at once', async () => {
+describe('changes outside Picket', () => {
+  it.skipIf(missing)('a killed QEMU process is detected immediately', async () => {
     const { guest, operation, start, stop, monitor } = await addGuest();
     await start();
     let heard = 0;
     const leave = bed.agent(NODE).watch?.(await operation(), () => {
       heard += 1;
     });
-    // The watch looks once by itself when it hears.
-    await until('it hears', () => (heard > 0 ? true : undefined));
+    // The watch triggers one check when it connects.
+    await until('the watch to connect', () => (heard > 0 ? true : undefined));
     heard = 0;
     await bed.hosts.signalGuest(NODE, guest.name, 'KILL');
-    await until('its death is heard of', () => (heard > 0 ? true : undefined), 10_000);
-    expect(await monitor()).toEqual({ status: 'not-running', reason: 'the guest, or its QEMU, crashed' });
+    await until('the crash event', () => (heard > 0 ? true : undefined), 10_000);
+    expect(await monitor()).toEqual({
+      status: 'not-running',
+      reason: 'the guest or its QEMU process crashed',
+    });
     leave?.();
     expect(await start()).toEqual({ ok: true });
     expect(await stop()).toEqual({ ok: true });
   });
 
   it.skipIf(missing)(
-    'a QEMU that hangs has failed at depth 10, and is not waited for by a stop',
+    'a hung QEMU fails the monitor at depth 10, and a stop does not wait for it',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
@@ -263,7 +267,7 @@ describe('behind its back', () => {
       expect(await monitor(0)).toMatchObject({ status: 'running' });
       expect(await monitor(10, { timeout: 4_000 })).toMatchObject({
         status: 'failed',
-        reason: expect.stringMatching(/^QEMU hangs: /),
+        reason: expect.stringMatching(/^QEMU is hung: /),
       });
       expect(await stop({ timeout: 165_000, attributes: { shutdown_timeout: '120s' } })).toEqual({
         ok: true,
@@ -274,7 +278,7 @@ describe('behind its back', () => {
   );
 
   it.skipIf(missing)(
-    'a libvirt that is gone leaves its guests alone; what it did not run is known to be down',
+    'guests keep running when libvirtd dies, and a guest without a QEMU process is reported as stopped',
     async () => {
       const { guest, operation, start, stop, monitor } = await addGuest();
       const other = await addGuest();
@@ -284,12 +288,12 @@ describe('behind its back', () => {
       const leave = bed.agent(NODE).watch?.(await operation(), () => {
         heard += 1;
       });
-      await until('it hears', () => (heard > 0 ? true : undefined));
+      await until('the watch to connect', () => (heard > 0 ? true : undefined));
       await bed.hosts.signalLibvirtd(NODE, 'KILL');
       expect(await monitor(10)).toMatchObject({
         status: 'degraded',
         reason: expect.stringMatching(
-          /^libvirt does not answer: .*; the QEMU of the guest lives \(pid \d+\)$/,
+          /^libvirt does not respond: .*; the guest's QEMU process is alive \(pid \d+\)$/,
         ),
       });
       expect(await monitor(0, { probe: true, timeout: 2_000 })).toMatchObject({ status: 'unknown' });
@@ -299,15 +303,15 @@ describe('behind its back', () => {
       expect(await other.stop()).toEqual({ ok: true });
       heard = 0;
       await bed.hosts.startLibvirtd(NODE);
-      await until('it hears again', () => (heard > 0 ? true : undefined));
+      await until('the watch to reconnect', () => (heard > 0 ? true : undefined));
       expect(await monitor(10)).toEqual({ status: 'running', reason: '' });
       await guest.ticks();
-      expect(await said(guest, 'UP')).toBe(1);
+      expect(await countOf(guest, 'UP')).toBe(1);
       leave?.();
     },
   );
 
-  it.skipIf(missing)('a libvirt that hangs is told from one that answers, in time', async () => {
+  it.skipIf(missing)('a hung libvirt is detected within the timeout', async () => {
     const { guest, start, stop, monitor } = await addGuest();
     const other = await addGuest();
     await start();
@@ -315,9 +319,11 @@ describe('behind its back', () => {
     try {
       expect(await monitor(10, { timeout: 1_000 })).toMatchObject({
         status: 'degraded',
-        reason: expect.stringMatching(/libvirt does not answer \(within 1 s\); the QEMU of the guest lives/),
+        reason: expect.stringMatching(
+          /libvirt does not answer \(within 1 s\); the guest's QEMU process is alive/,
+        ),
       });
-      // It may be about to start it.
+      // libvirt may be about to start this guest.
       expect(await other.monitor(0, { timeout: 1_000 })).toMatchObject({ status: 'unknown' });
       expect(await other.stop({ timeout: 1_000 })).toMatchObject({ ok: false, timedOut: true });
       expect(await stop({ timeout: 1_000 })).toMatchObject({ ok: false, timedOut: true });
@@ -328,13 +334,13 @@ describe('behind its back', () => {
     expect(await monitor()).toEqual({ status: 'running', reason: '' });
   });
 
-  it.skipIf(missing)('a QEMU that libvirt knows nothing of is not called stopped', async () => {
+  it.skipIf(missing)('a QEMU process that is unknown to libvirt is not reported as stopped', async () => {
     const { guest, start, stop, monitor } = await addGuest();
     const qemu = ['qemu-system-x86_64', '-name', `guest=${guest.name}`, '-machine', 'none', '-nodefaults'];
     const pidFile = '/run/stray.pid';
     await bed.lab.exec(NODE, [...qemu, '-display', 'none', '-daemonize', '-pidfile', pidFile]);
     const words = expect.stringMatching(
-      /^libvirt says that the guest does not run, but a QEMU of its name does/,
+      /^libvirt reports that the guest is not running, but a QEMU process with its name exists/,
     );
     expect(await monitor(0, { probe: true, timeout: 1_000 })).toEqual({
       status: 'unknown',

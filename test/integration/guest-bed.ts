@@ -1,4 +1,4 @@
-/** Two lab hosts with a libvirt each, and the `vm` agent on both, as a daemon there would call it. */
+/** Two lab hosts, each with a libvirt and a `vm` agent that is called as the daemon would call it. */
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -14,24 +14,24 @@ type Attributes = Readonly<Record<string, string>>;
 export interface GuestBed {
   readonly lab: Lab;
   readonly hosts: LibvirtHosts;
-  /** One for each node, as it is one daemon's. */
+  /** Each node has its own agent, as each daemon does. */
   agent(node: string): Agent & { readonly migration: NonNullable<Agent['migration']> };
   operation(
     node: string,
     guest: string,
     fields?: Partial<Operation> & { readonly attributes?: Attributes },
   ): Promise<Operation>;
-  /** `running (booted)`, or what virsh says instead. */
+  /** The state as virsh prints it, such as `running (booted)`. */
   state(node: string, guest: string): Promise<string>;
-  /** The node as a target. */
+  /** The node as a migration target. */
   target(node: string): { readonly nodeName: string; readonly addresses: readonly string[] };
   destroy(): Promise<void>;
 }
 
-/** Attributes with which guests of the lab migrate: no ssh between its hosts. */
+/** Migration attributes for lab guests, whose hosts have no SSH access to each other. */
 export const TCP: Attributes = { migrate_transport: 'tcp' };
 
-/** Resolves when both libvirts answer. */
+/** Resolves when libvirt responds on both hosts. */
 export async function makeGuestBed(): Promise<GuestBed> {
   const lab = await createLab();
   const hosts = await installLibvirt(lab);
@@ -46,7 +46,7 @@ export async function makeGuestBed(): Promise<GuestBed> {
       if (found !== undefined) return found;
       const agent = createVmAgent();
       const { migration } = agent;
-      if (migration === undefined) throw new Error('it does not migrate');
+      if (migration === undefined) throw new Error('the agent does not support migration');
       const whole = { ...agent, migration };
       agents.set(node, whole);
       return whole;
@@ -92,7 +92,7 @@ function commandsIn(root: string): Commands {
   };
 }
 
-/** Also the node's own /proc. */
+/** The node's file system, including its own /proc. */
 function filesIn(root: string): Files {
   const real = createFiles();
   return {

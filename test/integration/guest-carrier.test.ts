@@ -1,4 +1,4 @@
-/** The cable of the guests' bridge is pulled: the guest moves to the other host, live. */
+/** A guest migrates live when the uplink of its bridge is unplugged. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { BRIDGE } from '#test/lab/bridge.ts';
@@ -26,7 +26,7 @@ afterEach(async ({ task }) => {
   await hosts.lab.destroy();
 });
 
-test.skipIf(missing)('and neither stops nor starts for it', async () => {
+test.skipIf(missing)('a guest whose bridge loses carrier moves without a restart', async () => {
   await web.define('n1');
   expect((await hosts.picket('n1', 'enable', 'vm:web0', 'n1')).code).toBe(0);
   await hosts.startedOn('vm:web0', 'n1');

@@ -1,23 +1,23 @@
-/** A host dies while a guest moves live: what the stories of dying sources and targets have in common. */
+/** Shared by the tests in which the source or the target dies during a live migration. */
 import { expect } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestHosts, GuestPlan } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
 
-/** Some 2 s to carry its memory. */
+/** Its memory takes about 2 s to transfer. */
 export const MOVING: Readonly<Record<string, GuestPlan>> = {
   g1: { home: 'n1', fill: 16, attributes: { migrate_bandwidth: '8' } },
 };
 
 export const other = (node: string): string => (node === 'n1' ? 'n2' : 'n1');
-/** What comes of it is seen elsewhere: the daemon that answers may die. */
+/** Never rejects, because the daemon that handles the command may die. */
 export const migrate = (control: ControlClient, to: string): Promise<string> =>
   control.service({ verb: 'migrate', service: 'vm:g1', node: to }).then(
     ({ code }) => code,
     (error: unknown) => String(error),
   );
 
-/** How long a migration takes that nobody disturbs, ms; the guest is back where it was. */
+/** Measures an undisturbed migration in ms, and moves the guest back. */
 export async function undisturbed(hosts: GuestHosts): Promise<number> {
   await hosts.guest('g1').ticks();
   const control = await hosts.control('n1');
@@ -28,7 +28,7 @@ export async function undisturbed(hosts: GuestHosts): Promise<number> {
   return took;
 }
 
-/** Resolves when the guest counts on the survivor, which has fenced the other, if there was something to fence for. */
+/** Resolves when the survivor has fenced the dead node and the guest is running on the survivor. */
 export async function settledOn(
   hosts: GuestHosts,
   survivor: string,
@@ -42,10 +42,10 @@ export async function settledOn(
       (event) => event.name === 'fence.succeeded' && event.node === dead && event.at >= killed,
       60_000,
     );
-  // libvirt may have lost the target while it opened its connection: Picket gives such a job up after a minute.
+  // libvirt may have lost the target while connecting to it. Picket abandons such a job after a minute.
   await hosts.started('g1', survivor, 120_000);
   const reached = await hosts.guest('g1').ticks();
-  // A corpse that was taken for the guest would be gone by now.
+  // An incomplete copy that was mistaken for the guest would be gone by now.
   const last = await until('ticks', async () => {
     const count = await hosts.guest('g1').ticks();
     return count > reached + 3 ? count : undefined;
@@ -55,7 +55,7 @@ export async function settledOn(
   await hosts.neverTwice();
 }
 
-/** Both are there again, and the guest has stayed. */
+/** Boots the dead node, and waits until both are members and the guest is still on the survivor. */
 export async function back(hosts: GuestHosts, dead: string): Promise<void> {
   await hosts.lab.powerOff(dead);
   await hosts.lab.setBootDelay(dead, 0);
@@ -64,5 +64,5 @@ export async function back(hosts: GuestHosts, dead: string): Promise<void> {
   await hosts.started('g1', other(dead));
 }
 
-/** As `pause`, but the moment is what is meant: of the way, not of an outcome. */
+/** Sleeps in order to hit a particular moment of a migration, not to wait for an outcome. */
 export const moment = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

@@ -155,7 +155,7 @@ test.skipIf(missing)(
       'n1',
       `truncate -s 1M ${image}; virsh change-media web0 hdc ${image} --insert --live --config`,
     );
-    const text = await warning(hosts, 'n1', /web0 cannot start on n2: disk hdc: there is no/);
+    const text = await warning(hosts, 'n1', /web0 cannot start on n2: disk hdc: \S+ does not exist/);
     await crash(hosts, 'n1');
     await shell('n2', /\((virsh [^)]+)\)/.exec(text)?.[1] ?? 'false');
     await bootAgain(hosts, 'n1');

@@ -1,4 +1,4 @@
-/** libvirt's hook keeps a guest from being started on the wrong host, and a host that lacks a guest is given it. */
+/** The libvirt hook prevents a guest from starting on the wrong host, and missing definitions are copied. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
@@ -32,7 +32,7 @@ afterEach(async ({ task }) => {
   await hosts.lab.destroy();
 });
 
-/** Known to n1 alone, and started there by Picket. */
+/** Defines the guest only on n1, and has Picket start it there. */
 async function begin(): Promise<void> {
   await web.define('n1');
   expect((await hosts.picket('n1', 'enable', 'vm:web0', 'n1')).code).toBe(0);
@@ -44,33 +44,33 @@ const secrets = (node: string): Promise<string> =>
   hosts.virsh(node, 'dumpxml', '--inactive', '--security-info', 'web0');
 const state = (node: string): Promise<string> => hosts.virsh(node, 'domstate', 'web0');
 
-test.skipIf(missing)('a start by hand is refused where the guest may not run', async () => {
+test.skipIf(missing)('a manual start is refused on a host where the guest may not run', async () => {
   await begin();
   await web.define('n2');
   const refused = await hosts.libvirt.virsh('n2', 'start', 'web0');
   expect(refused.code).toBe(1);
-  expect(refused.stderr).toContain('web0 is kept by Picket as vm:web0: it is started on n1');
+  expect(refused.stderr).toContain('web0 is managed by Picket as vm:web0: it is started on n1');
   expect(refused.stderr).toContain('picket migrate vm:web0 n2 (clusvcadm -M vm:web0 -m n2)');
   expect(await state('n2')).toBe('shut off');
 
-  // Nor may it be created beside its definition, nor brought by a migration behind Picket's back.
-  expect((await hosts.libvirt.virsh('n2', 'create', web.xmlFile)).stderr).toContain('is kept by Picket');
+  // The hook also refuses a transient copy, and a migration outside Picket.
+  expect((await hosts.libvirt.virsh('n2', 'create', web.xmlFile)).stderr).toContain('is managed by Picket');
   const address = hosts.lab.address('n2', 'lan0');
   const migrated = await hosts.libvirt.virsh(
     'n1',
     ...['migrate', '--live', '--p2p', 'web0', `qemu+tcp://${address}/system`],
   );
-  expect(migrated.stderr).toContain('is kept by Picket');
+  expect(migrated.stderr).toContain('is managed by Picket');
   expect(await state('n1')).toBe('running');
 
-  // Nor by libvirt itself when the host boots, nor under another name.
+  // It also refuses libvirt's autostart at boot, and a start under another name.
   await hosts.virsh('n2', 'autostart', 'web0');
   await hosts.libvirt.signalLibvirtd('n2', 'KILL');
   await hosts.lab.exec('n2', ['rm', '/run/libvirt/qemu/autostarted']);
   await hosts.libvirt.startLibvirtd('n2');
   await until('libvirt has tried', async () => {
     const { stdout } = await hosts.lab.exec('n2', ['cat', '/var/log/libvirt/libvirtd.log']);
-    return /autostart.*is kept by Picket/.test(stdout) ? true : undefined;
+    return /autostart.*is managed by Picket/.test(stdout) ? true : undefined;
   });
   expect(await state('n2')).toBe('shut off');
   await hosts.virsh('n2', 'domrename', 'web0', 'copy');
@@ -82,52 +82,51 @@ test.skipIf(missing)('a start by hand is refused where the guest may not run', a
   await hosts.virsh('n2', 'start', 'other');
   await other.ticks();
 
-  // Where picketd does not answer, nobody can tell.
+  // Without picketd, the hook cannot determine where the guest may run.
   await hosts.lab.exec('n2', ['mv', '/run/picket/control.sock', '/run/picket/status.sock', '/run']);
   const silent = await hosts.libvirt.virsh('n2', 'start', 'web0');
   expect(silent.code).toBe(1);
-  expect(silent.stderr).toContain('web0 is kept by Picket (vm:web0), and starts only where the cluster says');
+  expect(silent.stderr).toContain(
+    'web0 is managed by Picket (vm:web0) and starts only where the cluster allows it',
+  );
   expect(await state('n2')).toBe('shut off');
   expect((await web.console()).filter(({ word }) => word === 'UP' || word === 'SPLIT-BRAIN')).toHaveLength(1);
 });
 
-test.skipIf(missing)(
-  'a host that does not know the guest is given its definition, without passwords',
-  async () => {
-    await begin();
-    expect(await hosts.virsh('n2', 'list', '--all', '--name')).toBe('');
-    expect((await hosts.picket('n2', 'doctor', 'web0')).stdout).toMatch(
-      /n2: .*\n(?:.*\n)*? +warning: started here, its vnc console has no password, unlike on n1/,
-    );
-    const moved = await hosts.picket('n1', 'relocate', 'vm:web0', 'n2');
-    expect(moved.code).toBe(0);
-    await hosts.startedOn('vm:web0', 'n2');
-    const at2 = await hosts.virsh('n2', 'dumpxml', '--inactive', 'web0');
-    expect(at2).toBe(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0'));
+test.skipIf(missing)('a host that lacks the guest receives its definition, without passwords', async () => {
+  await begin();
+  expect(await hosts.virsh('n2', 'list', '--all', '--name')).toBe('');
+  expect((await hosts.picket('n2', 'doctor', 'web0')).stdout).toMatch(
+    /n2: .*\n(?:.*\n)*? +warning: on this node, the guest's vnc console would have no password, unlike on n1/,
+  );
+  const moved = await hosts.picket('n1', 'relocate', 'vm:web0', 'n2');
+  expect(moved.code).toBe(0);
+  await hosts.startedOn('vm:web0', 'n2');
+  const at2 = await hosts.virsh('n2', 'dumpxml', '--inactive', 'web0');
+  expect(at2).toBe(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0'));
 
-    // What is changed while it runs is there when it starts elsewhere, and survives that nobody is there.
-    await hosts.virsh('n2', 'setmaxmem', 'web0', '8192', '--config');
-    const changed = await hosts.virsh('n2', 'dumpxml', '--inactive', 'web0');
-    expect(changed).toContain('8192');
-    const definitions = (): Promise<string> =>
-      hosts.lab
-        .exec('n1', ['sh', '-c', `cat ${hosts.lab.disk('n1')}/guests/definitions/*`])
-        .then(({ stdout }) => stdout);
-    await until(
-      'n1 has the change',
-      async () => ((await definitions()).includes('8192') ? true : undefined),
-      90_000,
-    );
-    await hosts.lab.setBootDelay('n2', 'never');
-    await hosts.lab.kill('n2');
-    await hosts.startedOn('vm:web0', 'n1');
-    expect(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0')).toBe(changed);
-    // That of n1, which has had it all the time.
-    expect(changed).not.toContain('secret');
-    expect(await secrets('n1')).toContain("passwd='secret'");
-    await web.ticks();
-  },
-);
+  // A change to the running guest's definition applies on the next host, even after a crash.
+  await hosts.virsh('n2', 'setmaxmem', 'web0', '8192', '--config');
+  const changed = await hosts.virsh('n2', 'dumpxml', '--inactive', 'web0');
+  expect(changed).toContain('8192');
+  const definitions = (): Promise<string> =>
+    hosts.lab
+      .exec('n1', ['sh', '-c', `cat ${hosts.lab.disk('n1')}/guests/definitions/*`])
+      .then(({ stdout }) => stdout);
+  await until(
+    'n1 has the change',
+    async () => ((await definitions()).includes('8192') ? true : undefined),
+    90_000,
+  );
+  await hosts.lab.setBootDelay('n2', 'never');
+  await hosts.lab.kill('n2');
+  await hosts.startedOn('vm:web0', 'n1');
+  expect(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0')).toBe(changed);
+  // n1 keeps the password from its own definition.
+  expect(changed).not.toContain('secret');
+  expect(await secrets('n1')).toContain("passwd='secret'");
+  await web.ticks();
+});
 
 test.skipIf(missing)('a live migration by Picket passes the hook', async () => {
   await begin();
@@ -137,32 +136,34 @@ test.skipIf(missing)('a live migration by Picket passes the hook', async () => {
   expect(await state('n2')).toBe('running');
   await web.ticks();
   expect((await web.console()).filter(({ word }) => word === 'UP' || word === 'SPLIT-BRAIN')).toHaveLength(1);
-  // libvirt takes its password along.
+  // libvirt transfers the password in a migration.
   expect(await secrets('n2')).toContain("passwd='secret'");
   await until('the note is gone', async () => {
     const { stdout } = await hosts.lab.exec('n2', ['ls', '/run/picket/guests']);
     return stdout === '' ? true : undefined;
   });
 
-  // Its memory of before is started nowhere else, where its disk is another one by now.
+  // Saved memory must not be restored on another host, because the disk has changed since.
   const file = `${hosts.lab.shared}/memory`;
   await hosts.virsh('n2', 'save', 'web0', file);
   await hosts.startedOn('vm:web0', 'n2');
-  expect((await hosts.libvirt.virsh('n1', 'restore', file)).stderr).toContain('is kept by Picket as vm:web0');
+  expect((await hosts.libvirt.virsh('n1', 'restore', file)).stderr).toContain(
+    'is managed by Picket as vm:web0',
+  );
   expect(await state('n1')).toBe('shut off');
 });
 
 test.skipIf(missing)(
-  'a guest that was moved by hand, past a host without the hook, runs on there',
+  'a guest that was moved manually to a host without the hook keeps running there',
   async () => {
     await begin();
     await hosts.lab.exec('n2', ['rm', '/etc/libvirt/hooks/qemu.d/picket']);
     expect((await hosts.picket('n1', 'freeze', 'vm:web0')).code).toBe(0);
     const address = hosts.lab.address('n2', 'lan0');
     await hosts.virsh('n1', 'migrate', '--live', '--p2p', 'web0', `qemu+tcp://${address}/system`);
-    // The ledger still has it on n1.
+    // The ledger still records it on n1.
     expect((await hosts.libvirt.virsh('n1', 'start', 'web0')).stderr).toContain(
-      'web0 runs on n2, where somebody',
+      'web0 is already running on n2, where it was started or moved manually',
     );
     expect((await hosts.picket('n1', 'thaw', 'vm:web0')).code).toBe(0);
     await hosts.startedOn('vm:web0', 'n2');

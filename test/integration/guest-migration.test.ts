@@ -1,4 +1,4 @@
-/** Migrations of the `vm` agent between two real libvirts: to and fro, ended, refused, and cut in the middle. */
+/** Migrations by the `vm` agent between two real libvirts: completed, canceled, refused and interrupted. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { MigrationProgress, OperationResult } from '#src/agents/agent.ts';
 import { libvirtMissing, libvirtUri } from '#test/lab/libvirt.ts';
@@ -52,7 +52,7 @@ async function begin(guest: string, operation: Awaited<ReturnType<GuestBed['oper
   return { told, end };
 }
 
-it.skipIf(missing)('goes to and fro, and its counter never goes back', async () => {
+it.skipIf(missing)("migrates back and forth, and the guest's counter never decreases", async () => {
   const { guest, operation, prepare, state } = await running(16);
   for (const [from, to] of [
     ['n1', 'n2'],
@@ -72,7 +72,7 @@ it.skipIf(missing)('goes to and fro, and its counter never goes back', async () 
   expect(lines.some(({ word }) => word === 'SPLIT-BRAIN')).toBe(false);
 });
 
-it.skipIf(missing)('tells its progress; cancelled, the guest stays, and can go again at once', async () => {
+it.skipIf(missing)('reports progress, and a canceled migration can be retried immediately', async () => {
   const { guest, operation, prepare, begin: migrate, state } = await running();
   expect(await prepare('n2')).toEqual({ ok: true });
   const cancel = new AbortController();
@@ -80,9 +80,9 @@ it.skipIf(missing)('tells its progress; cancelled, the guest stays, and can go a
   expect(await bed.agent('n2').monitor(await operation('n2'), 0)).toMatchObject({ status: 'unknown' });
   await until('progress', () => (told.some(({ percent }) => percent !== undefined) ? true : undefined));
   cancel.abort();
-  expect(await end).toEqual({ ok: false, timedOut: false, reason: 'it was cancelled' });
+  expect(await end).toEqual({ ok: false, timedOut: false, reason: 'the migration was canceled' });
   expect(await state('n1')).toMatch(/^running/);
-  expect(told[0]).toEqual({ percent: undefined, words: 'begins' });
+  expect(told[0]).toEqual({ percent: undefined, words: 'starting' });
   expect(told.at(-1)).toMatchObject({
     percent: expect.any(Number),
     words: expect.stringMatching(/^\d+ of \d+ MiB left/),
@@ -93,20 +93,20 @@ it.skipIf(missing)('tells its progress; cancelled, the guest stays, and can go a
   await guest.ticks();
 });
 
-it.skipIf(missing)('is ended after migrate_timeout', async () => {
+it.skipIf(missing)('is aborted after migrate_timeout', async () => {
   const { operation, state } = await running();
   const { migrate } = bed.agent('n1').migration;
   const attributes = { ...SLOW, migrate_timeout: '2s' };
   expect(await migrate(await operation('n1', { attributes }), bed.target('n2'), () => {})).toMatchObject({
     ok: false,
     timedOut: false,
-    reason: expect.stringMatching(/^it was not finished within 2 s/),
+    reason: expect.stringMatching(/^the migration timed out after 2 s/),
   });
   expect(await state('n1')).toMatch(/^running/);
 });
 
 it.skipIf(missing)(
-  'with postcopy the guest goes on at the target when half of the time is over, and its source is left alone',
+  'with postcopy, the guest switches to the target after half the timeout, and the source is not touched',
   async () => {
     const { guest, operation, begin: migrate, state } = await running();
     const { told, end } = await migrate({ attributes: { ...SLOW, migrate_timeout: '16s', postcopy: 'yes' } });
@@ -114,22 +114,22 @@ it.skipIf(missing)(
       const sides = [await state('n1'), await state('n2')];
       return sides.join() === 'paused (post-copy),running (post-copy)' ? true : undefined;
     });
-    const looks = [
+    const results = [
       await bed.agent('n1').monitor(await operation('n1'), 0),
       await bed.agent('n2').monitor(await operation('n2'), 10),
     ];
-    expect(looks.map(({ status }) => status)).toEqual(['unknown', 'degraded']);
+    expect(results.map(({ status }) => status)).toEqual(['unknown', 'degraded']);
     expect(await bed.agent('n1').start(await operation('n1'))).toMatchObject({ ok: false });
     expect(await bed.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
     expect(await end).toEqual({ ok: true });
-    expect(told.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^goes on at the target/));
+    expect(told.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^running on the target/));
     expect([await state('n1'), await state('n2')]).toEqual(['shut off (migrated)', 'running (migrated)']);
     await guest.ticks();
     expect((await guest.console()).filter(({ word }) => word === 'UP')).toHaveLength(1);
   },
 );
 
-it.skipIf(missing)('one that outlived who began it is ended by a first look at its source', async () => {
+it.skipIf(missing)('an orphaned migration is aborted by the first probe on its source', async () => {
   const { guest, operation, state } = await running();
   const uri = libvirtUri(bed.lab.address('n2', 'lan0'));
   const way = ['--p2p', '--live', '--bandwidth', '5', '--domain', guest.name, '--desturi', uri];
@@ -148,7 +148,7 @@ const noJob = async (guest: string) =>
   (await bed.hosts.virsh('n1', 'domjobinfo', guest)).stdout.includes('None') ? true : undefined;
 
 it.skipIf(missing)(
-  'a target whose libvirt hangs is given up; the guest stays, also when that answers again',
+  'a target whose libvirt hangs is abandoned, and the guest stays even after that libvirt recovers',
   async () => {
     const { guest, operation, state } = await running(0);
     await bed.hosts.signalLibvirtd('n2', 'STOP');
@@ -157,7 +157,7 @@ it.skipIf(missing)(
       expect(await migrate(await operation('n1', { timeout: 660_000 }), bed.target('n2'), () => {})).toEqual({
         ok: false,
         timedOut: false,
-        reason: expect.stringMatching(/^libvirt on the target does not answer/),
+        reason: expect.stringMatching(/^libvirt on the target does not respond/),
       });
       expect(await bed.agent('n1').monitor(await operation('n1', { probe: true }), 0)).toMatchObject({
         status: 'running',
@@ -176,7 +176,7 @@ it.skipIf(missing)(
 );
 
 it.skipIf(missing)(
-  'a start that was given up while libvirt kept a migration is ended by the stop',
+  'a stop also cancels an abandoned start that libvirt has queued behind a migration',
   async () => {
     const { guest, operation, state } = await running(0);
     const uri = libvirtUri(bed.lab.address('n2', 'lan0'));
@@ -185,7 +185,7 @@ it.skipIf(missing)(
     try {
       void bed.hosts.virsh('n1', 'migrate', '--p2p', '--live', '--domain', guest.name, '--desturi', uri);
       await until('the migration', async () => ((await noJob(guest.name)) ? undefined : true));
-      // Only QEMU takes the press then, and a start waits for its turn.
+      // The power button then reaches only QEMU, and a start is queued.
       expect(await bed.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
       expect(await state('n1')).toBe('shut off (shutdown)');
       await bed.lab.exec('n1', ['timeout', '6', 'virsh', 'start', guest.name]);
@@ -194,7 +194,7 @@ it.skipIf(missing)(
       await bed.hosts.signalLibvirtd('n2', 'CONT');
     }
     expect(await stop).toEqual({ ok: true });
-    // Each waits for its turn behind whatever libvirt was asked before.
+    // Each command is queued behind the earlier libvirt requests.
     for (const _press of [1, 2])
       expect((await bed.hosts.virsh('n1', 'shutdown', guest.name)).stderr).toMatch(/domain is not running/);
     expect(await state('n2')).not.toMatch(/^(running|paused)/);
@@ -202,7 +202,7 @@ it.skipIf(missing)(
   90_000,
 );
 
-it.skipIf(missing)('a stop that knows nothing of the migration ends it', async () => {
+it.skipIf(missing)('a stop aborts a migration that it was not aware of', async () => {
   const { operation, begin: migrate, state } = await running();
   const { end } = await migrate({ attributes: SLOW });
   expect(await bed.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
@@ -211,30 +211,32 @@ it.skipIf(missing)('a stop that knows nothing of the migration ends it', async (
   expect(await bed.agent('n2').stop(await operation('n2'))).toEqual({ ok: true });
 });
 
-it.skipIf(missing)('says what is in the way', async () => {
+it.skipIf(missing)('reports what prevents a migration', async () => {
   const { guest, operation, prepare, state } = await running(0);
   const go = async (fields: Fields = {}, addresses = bed.target('n2').addresses): Promise<OperationResult> =>
     bed.agent('n1').migration.migrate(await operation('n1', fields), { nodeName: 'n2', addresses }, () => {});
   expect(await go({}, [bed.lab.address('n1', 'lan0')])).toMatchObject({
-    reason: expect.stringMatching(/^the target says that it is this host/),
+    reason: expect.stringMatching(/^the target reports the same identity as this host/),
   });
   expect(await prepare('n1')).toMatchObject({
     ok: false,
-    reason: 'the guest is here already: running (booted)',
+    reason: 'the guest is already on this node: running (booted)',
   });
   expect(await prepare('n2', { attributes: { xmlfile: '', memory: '100000000' } })).toMatchObject({
     ok: false,
-    reason: expect.stringMatching(/^too little memory: the guest needs 100000000 MiB, and \d+ MiB are free/),
+    reason: expect.stringMatching(
+      /^not enough memory: the guest needs 100000000 MiB, but only \d+ MiB are free/,
+    ),
   });
   await bed.hosts.signalLibvirtd('n2', 'KILL');
   try {
     expect(await prepare('n2', { timeout: 1_000 })).toMatchObject({
-      reason: expect.stringMatching(/^libvirt does not answer/),
+      reason: expect.stringMatching(/^libvirt does not (respond|answer)/),
     });
     expect(await go()).toEqual({
       ok: false,
       timedOut: false,
-      reason: `nobody answers on the target at ${bed.lab.address('n2', 'lan0')}:16509: Connection refused`,
+      reason: `cannot connect to the target at ${bed.lab.address('n2', 'lan0')}:16509: Connection refused`,
     });
   } finally {
     await bed.hosts.startLibvirtd('n2');
@@ -245,24 +247,24 @@ it.skipIf(missing)('says what is in the way', async () => {
     `grep -v uuid ${guest.xmlFile} >/run/other.xml && virsh define /run/other.xml`,
   ]);
   expect(await go()).toMatchObject({
-    reason: expect.stringMatching(/^the target knows another guest of that name, with uuid /),
+    reason: expect.stringMatching(/^the target has a different guest with the same name \(UUID /),
   });
   expect(await state('n1')).toBe('running (booted)');
 });
 
-it.skipIf(missing)('takes the next address when nobody answers at the first', async () => {
+it.skipIf(missing)('tries the next address when the first one does not respond', async () => {
   const { operation, state } = await running(0);
-  // The libvirts of the laboratory listen at IPv4 addresses only.
+  // The lab's libvirts listen only on IPv4 addresses.
   const target = { nodeName: 'n2', addresses: ['::1', ...bed.target('n2').addresses] };
   const { migrate } = bed.agent('n1').migration;
   expect(await migrate(await operation('n1'), target, () => {})).toEqual({ ok: true });
   expect(await state('n2')).toBe('running (unpaused)');
 });
 
-it.skipIf(missing)('when the source dies in the middle, what it leaves is not the guest', async () => {
+it.skipIf(missing)('when the source dies, the incomplete copy is not mistaken for the guest', async () => {
   const [first, second] = [await running(), await running()];
   for (const { begin: migrate } of [first, second]) {
-    // It never comes to an answer: its host dies.
+    // The migration never completes, because its host dies.
     void (await migrate({ attributes: SLOW })).end.catch(() => {});
   }
   await bed.lab.powerOff('n1');
@@ -270,10 +272,10 @@ it.skipIf(missing)('when the source dies in the middle, what it leaves is not th
   expect(await bed.agent('n2').start(await first.operation('n2'))).toEqual({ ok: true });
   expect(await second.prepare('n2')).toEqual({ ok: true });
   expect(await second.state('n2')).toMatch(/^shut off|failed to get domain/);
-  // Longer than the leftover would have lived: the guest that was started is another one, and stays.
+  // The guest outlives the time at which the incomplete copy would have exited, so it must be a new process.
   const up = await first.guest.ticks();
   await until(
-    'it has lived on',
+    'eight more ticks',
     async () => ((await first.guest.ticks()) >= up + 8 ? true : undefined),
     30_000,
   );

@@ -1,4 +1,4 @@
-/** A guest that somebody moved without Picket, to where no member finds it, is not started a second time. */
+/** A guest that was moved outside Picket, to where no member finds it, is not started a second time. */
 import { expect, test } from 'vitest';
 import { createBareHosts } from '#test/lab/bare-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
@@ -13,34 +13,37 @@ const RM = `  <rm>
     <vm name="web0" domain="first" autostart="0" migrate_transport="tcp"/>
   </rm>`;
 
-test.skipIf(missing)('also when the daemon of its host died before', async ({ onTestFailed }) => {
-  const hosts = await createBareHosts(RM, { hook: false, deadtime: '15s' });
-  onTestFailed(async () => console.error(await lastOutput(hosts.lab)));
-  try {
-    const web = await hosts.libvirt.addGuest('web0');
-    await hosts.boot();
-    await web.define('n1');
-    expect((await hosts.picket('n1', 'enable', 'vm:web0', 'n1')).code).toBe(0);
-    await hosts.startedOn('vm:web0', 'n1');
-    await web.ticks();
-    await hosts.lab.exec('n1', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']);
-    // Under another name no member recognises it, as if it ran outside the cluster.
-    const there = `qemu+tcp://${hosts.lab.address('n2', 'lan0')}/system`;
-    await hosts.virsh('n1', 'migrate', '--live', '--p2p', '--dname', 'moved', 'web0', there);
-    await hosts.lab.exec('n1', ['rm', '/run/held']);
-    const why = await until(
-      'n1 says why it starts nothing',
-      async () => {
-        const found = await hosts.status('n1').catch(() => undefined);
-        return found?.services.find(({ state }) => state === 'error')?.why;
-      },
-      30_000,
-      async () => (await hosts.picket('n1', 'events')).stdout,
-    );
-    expect(why).toContain('migrated to another host, and not by Picket');
-    expect(await hosts.virsh('n1', 'domstate', 'web0')).toBe('shut off');
-    expect(await hosts.virsh('n2', 'domstate', 'moved')).toBe('running');
-  } finally {
-    await hosts.lab.destroy();
-  }
-});
+test.skipIf(missing)(
+  'a guest that moved away while its daemon was down is not restarted',
+  async ({ onTestFailed }) => {
+    const hosts = await createBareHosts(RM, { hook: false, deadtime: '15s' });
+    onTestFailed(async () => console.error(await lastOutput(hosts.lab)));
+    try {
+      const web = await hosts.libvirt.addGuest('web0');
+      await hosts.boot();
+      await web.define('n1');
+      expect((await hosts.picket('n1', 'enable', 'vm:web0', 'n1')).code).toBe(0);
+      await hosts.startedOn('vm:web0', 'n1');
+      await web.ticks();
+      await hosts.lab.exec('n1', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']);
+      // No member recognizes it under another name, as if it ran outside the cluster.
+      const there = `qemu+tcp://${hosts.lab.address('n2', 'lan0')}/system`;
+      await hosts.virsh('n1', 'migrate', '--live', '--p2p', '--dname', 'moved', 'web0', there);
+      await hosts.lab.exec('n1', ['rm', '/run/held']);
+      const why = await until(
+        'the reason why n1 does not start it',
+        async () => {
+          const found = await hosts.status('n1').catch(() => undefined);
+          return found?.services.find(({ state }) => state === 'error')?.why;
+        },
+        30_000,
+        async () => (await hosts.picket('n1', 'events')).stdout,
+      );
+      expect(why).toContain('migrated to another host, and not by Picket');
+      expect(await hosts.virsh('n1', 'domstate', 'web0')).toBe('shut off');
+      expect(await hosts.virsh('n2', 'domstate', 'moved')).toBe('running');
+    } finally {
+      await hosts.lab.destroy();
+    }
+  },
+);

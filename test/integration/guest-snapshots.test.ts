@@ -1,4 +1,4 @@
-/** A guest with snapshots keeps every write and its snapshot metadata, wherever it moves and however its host ends. */
+/** A guest with snapshots keeps every write and its snapshot metadata through moves and host failures. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';

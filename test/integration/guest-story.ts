@@ -1,9 +1,9 @@
-/** The hosts with guests that a story needs, made before each of its tests. */
+/** A fixture that creates hosts with guests before each test. */
 import { afterEach, beforeEach } from 'vitest';
 import { createGuestHosts, type GuestHosts, type GuestPlan } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 
-/** To be called once by a test file: each of its tests has hosts of its own, and says what they logged if it fails. */
+/** Call this once per test file. Each test gets its own hosts, whose logs are printed if it fails. */
 export function freshGuestHosts(plans: Readonly<Record<string, GuestPlan>>): { readonly hosts: GuestHosts } {
   let hosts: GuestHosts | undefined;
   beforeEach(async ({ skip }) => {
@@ -18,7 +18,7 @@ export function freshGuestHosts(plans: Readonly<Record<string, GuestPlan>>): { r
   });
   return {
     get hosts() {
-      if (hosts === undefined) throw new Error('there are hosts within a test only');
+      if (hosts === undefined) throw new Error('the hosts exist only within a test');
       return hosts;
     },
   };

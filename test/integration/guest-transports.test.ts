@@ -1,4 +1,4 @@
-/** The ways by which one real libvirt reaches the other for a migration, and what is said when the other refuses. */
+/** The transports for a migration between two real libvirts, and the errors when the target refuses one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { OperationResult } from '#src/agents/agent.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
@@ -31,9 +31,9 @@ async function migrate(attributes: Readonly<Record<string, string>>): Promise<Op
 }
 
 it.skipIf(missing).each([
-  ['nobody', /^ssh does not know the target's host key/],
-  ['hosts', /^ssh to the target is refused/],
-] as const)('ssh that trusts %s is told as what it is, and the guest stays', async (trust, reason) => {
+  ['nobody', /^ssh cannot verify the target's host key/],
+  ['hosts', /^the target refused the ssh login/],
+] as const)('an SSH failure with trust "%s" is explained, and the guest stays', async (trust, reason) => {
   await ways.trust(trust);
   expect(await migrate({})).toEqual({ ok: false, timedOut: false, reason: expect.stringMatching(reason) });
   expect(await bed.state(here, guest.name)).toMatch(/^running/);
@@ -41,11 +41,11 @@ it.skipIf(missing).each([
 
 it.skipIf(missing).each([
   ['ssh', {}],
-  ['ssh, with the memory inside', { tunnelled: 'yes' }],
+  ['ssh, tunneled', { tunnelled: 'yes' }],
   ['TLS', { migration_uri: TLS_URI }],
-  ['TLS, with the memory inside', { migration_uri: TLS_URI, tunnelled: 'yes' }],
+  ['TLS, tunneled', { migration_uri: TLS_URI, tunnelled: 'yes' }],
   ['TCP', { migrate_transport: 'tcp' }],
-])('a guest goes by %s', async (_way, attributes) => {
+])('a guest migrates over %s', async (_way, attributes) => {
   await ways.trust('all');
   const before = here;
   expect(await migrate(attributes)).toEqual({ ok: true });

@@ -1,4 +1,4 @@
-/** What happens to guests without Picket's doing: they end, their QEMU hangs, their libvirtd dies or hangs. */
+/** Events outside Picket: a guest exits, its QEMU hangs, or libvirtd dies or hangs. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
@@ -7,19 +7,19 @@ import { until } from '#test/lab/until.ts';
 const missing = await libvirtMissing();
 let hosts: GuestHosts;
 
-/** No look by the clock while the test runs: what is noticed is noticed by an event. */
-const NEVER_LOOKED_AT = '<action name="status" depth="*" interval="1h"/>';
-const LOOKED_AT =
+/** No periodic monitor runs during the test, so only an event can reveal a change. */
+const NEVER_MONITORED = '<action name="status" depth="*" interval="1h"/>';
+const MONITORED =
   '<action name="status" depth="0" interval="500ms"/><action name="status" depth="10" interval="1s" timeout="20s"/>';
 
 beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createGuestHosts({
-    g1: { home: 'n1', elements: NEVER_LOOKED_AT },
-    g2: { home: 'n1', elements: NEVER_LOOKED_AT },
-    g3: { home: 'n1', elements: NEVER_LOOKED_AT },
-    g4: { home: 'n2', elements: LOOKED_AT, attributes: { shutdown_timeout: '1s' } },
-    g5: { home: 'n1', elements: LOOKED_AT },
+    g1: { home: 'n1', elements: NEVER_MONITORED },
+    g2: { home: 'n1', elements: NEVER_MONITORED },
+    g3: { home: 'n1', elements: NEVER_MONITORED },
+    g4: { home: 'n2', elements: MONITORED, attributes: { shutdown_timeout: '1s' } },
+    g5: { home: 'n1', elements: MONITORED },
   });
 });
 afterEach(async ({ task }) => {
@@ -27,7 +27,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => hosts?.destroy());
 
-/** Resolves when the guest counts after its second boot, at home; it was never anywhere else. */
+/** Resolves when the guest is running after its second boot, and asserts that it never left its home node. */
 async function bootedAgain(name: string, home: string): Promise<void> {
   await until(
     `second boot of ${name}`,
@@ -42,27 +42,27 @@ async function bootedAgain(name: string, home: string): Promise<void> {
   expect(service).toMatchObject({ state: 'started', owner: home, restarts: 1 });
 }
 
-test.skipIf(missing)('virsh destroy: noticed by its event, started again', async () => {
+test.skipIf(missing)('virsh destroy is detected through its event, and the guest is restarted', async () => {
   await hosts.guest('g1').ticks();
   expect((await hosts.libvirt.virsh('n1', 'destroy', 'g1')).code).toBe(0);
   await bootedAgain('g1', 'n1');
 });
 
-test.skipIf(missing)('virsh shutdown: the guest obeys, and is started again', async () => {
+test.skipIf(missing)('virsh shutdown stops the guest, which is then restarted', async () => {
   await hosts.guest('g2').ticks();
   expect((await hosts.libvirt.virsh('n1', 'shutdown', 'g2')).code).toBe(0);
   await bootedAgain('g2', 'n1');
   expect((await hosts.guest('g2').console()).map(({ word }) => word)).toContain('POWER-BUTTON');
 });
 
-test.skipIf(missing)('its QEMU is killed: noticed by its event, started again', async () => {
+test.skipIf(missing)('a killed QEMU is detected through its event, and the guest is restarted', async () => {
   await hosts.guest('g3').ticks();
   await hosts.libvirt.signalGuest('n1', 'g3', 'KILL');
   await bootedAgain('g3', 'n1');
 });
 
 test.skipIf(missing)(
-  'its QEMU hangs while libvirt calls it running: destroyed, and started again',
+  'a guest whose QEMU hangs while libvirt reports it as running is destroyed and restarted',
   async () => {
     await hosts.guest('g4').ticks();
     await hosts.libvirt.signalGuest('n2', 'g4', 'STOP');
@@ -71,24 +71,24 @@ test.skipIf(missing)(
   },
 );
 
-/** What status says of a guest that runs and can't be asked about. */
-const UNASKED = /vm:g5 runs here, but not well: libvirt does not answer/;
+/** The status of a running guest that cannot be queried. */
+const UNRESPONSIVE = /vm:g5 is degraded: libvirt does not (respond|answer)/;
 
-/** The QEMU of the guest on that node. */
+/** The PID of the guest's QEMU process. */
 async function pidOf(node: string, name: string): Promise<string> {
   const { stdout } = await hosts.lab.exec(node, ['pgrep', '-f', `guest=${name},`]);
   return stdout.trim();
 }
 
-test.skipIf(missing)('libvirtd dies and comes back: its guests never notice', async () => {
+test.skipIf(missing)('guests are unaffected when libvirtd dies and restarts', async () => {
   await hosts.guest('g5').ticks();
   const [boots, pid] = [await hosts.boots('g5'), await pidOf('n1', 'g5')];
   await hosts.libvirt.signalLibvirtd('n1', 'KILL');
-  await hosts.says('n1', UNASKED);
+  await hosts.says('n1', UNRESPONSIVE);
   await hosts.guest('g5').ticks();
   await hosts.libvirt.startLibvirtd('n1');
-  await until('no word of it any more', async () =>
-    UNASKED.test((await hosts.picket('n1', 'status')).stdout) ? undefined : true,
+  await until('the warning to clear', async () =>
+    UNRESPONSIVE.test((await hosts.picket('n1', 'status')).stdout) ? undefined : true,
   );
   await hosts.guest('g5').ticks();
   expect(await pidOf('n1', 'g5')).toBe(pid);
@@ -99,16 +99,16 @@ test.skipIf(missing)('libvirtd dies and comes back: its guests never notice', as
 });
 
 test.skipIf(missing)(
-  'libvirtd hangs: status says so, its guests go on, nothing starts anywhere',
+  'when libvirtd hangs, status reports it, guests keep running, and nothing is started',
   async () => {
     await hosts.guest('g5').ticks();
     const [boots, pid] = [await hosts.boots('g5'), await pidOf('n1', 'g5')];
     await hosts.libvirt.signalLibvirtd('n1', 'STOP');
-    await hosts.says('n1', UNASKED, 60_000);
+    await hosts.says('n1', UNRESPONSIVE, 60_000);
     await hosts.guest('g5').ticks();
     await hosts.libvirt.signalLibvirtd('n1', 'CONT');
-    await until('no word of it any more', async () =>
-      UNASKED.test((await hosts.picket('n1', 'status')).stdout) ? undefined : true,
+    await until('the warning to clear', async () =>
+      UNRESPONSIVE.test((await hosts.picket('n1', 'status')).stdout) ? undefined : true,
     );
     await hosts.guest('g5').ticks();
     expect(await pidOf('n1', 'g5')).toBe(pid);

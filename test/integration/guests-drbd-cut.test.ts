@@ -1,6 +1,6 @@
 /**
- * While a guest on DRBD moves live, both hosts are Primary. What cuts them apart then must leave one of them: the network of the
- * replication, or the death of the host that it leaves.
+ * Both hosts are Primary during the live migration of a guest on DRBD. If the replication link or the source host fails at
+ * that time, exactly one host must continue.
  */
 import { expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
@@ -8,7 +8,7 @@ import { until } from '#test/lab/until.ts';
 import { freshGuestHosts } from './guest-story.ts';
 
 const story = freshGuestHosts({
-  // Some 6 s to carry its memory.
+  // Its memory takes about 6 s to transfer.
   g1: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
 });
 
@@ -27,14 +27,14 @@ async function onItsWay({ guest, control, libvirt }: GuestHosts): Promise<void> 
   );
 }
 
-test('the replication is cut: both freeze, the host without the guest is fenced, the guest never stops', async () => {
+test('the replication link is cut: both suspend I/O, the target is fenced, and the guest keeps running', async () => {
   const { hosts } = story;
   await onItsWay(hosts);
   hosts.drbd.cut();
   await hosts.drbd.when(
     'n1',
     'g1',
-    'going on alone',
+    'continuing alone',
     ({ suspended, peerDisk }) => suspended.size === 0 && peerDisk === 'Outdated',
     60_000,
   );
@@ -46,7 +46,7 @@ test('the replication is cut: both freeze, the host without the guest is fenced,
   await hosts.neverTwice();
 });
 
-test('the host that it leaves dies: it boots from its disk on the other, after the fence', async () => {
+test('the source dies: after the fence, the guest boots from its disk on the target', async () => {
   const { hosts } = story;
   await onItsWay(hosts);
   await hosts.lab.setBootDelay('n1', 'never');

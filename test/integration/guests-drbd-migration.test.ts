@@ -1,4 +1,4 @@
-/** A guest on a DRBD device moves live: both hosts are Primary meanwhile, and never afterwards, whatever dies on the way. */
+/** Live migration of a guest on DRBD. Both hosts are Primary only during the migration, whatever fails. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { drbdMissing } from '#test/lab/drbd.ts';
@@ -12,7 +12,7 @@ beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createGuestHosts({
     g1: { home: 'n1', drbd: true },
-    // Some 6 s to carry its memory.
+    // Its memory takes about 6 s to transfer.
     g2: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
   });
 });
@@ -24,7 +24,7 @@ afterAll(async () => hosts?.destroy());
 const migrate = async (name: string, to: string): Promise<CommandResult> =>
   (await hosts.control('n2')).service({ verb: 'migrate', service: `service:${name}`, node: to });
 
-/** Resolves when it is Primary on that node alone, and both hosts forbid anything else. */
+/** Resolves when only that node is Primary, and both hosts forbid two Primaries. */
 async function closed(name: string, on: string, within: number): Promise<void> {
   for (const node of hosts.lab.nodes) {
     const role = node === on ? 'Primary' : 'Secondary';
@@ -34,22 +34,25 @@ async function closed(name: string, on: string, within: number): Promise<void> {
   }
 }
 
-test.skipIf(missing)('six times to and fro; two Primaries are forbidden again within 2 s', async () => {
-  await hosts.guest('g1').ticks();
-  const places = ['n1'];
-  for (let round = 0; round < 6; round++) {
-    const to = round % 2 === 0 ? 'n2' : 'n1';
-    expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
-    await closed('g1', to, 2_000);
+test.skipIf(missing)(
+  'after each of six migrations, two Primaries are forbidden again within 2 s',
+  async () => {
     await hosts.guest('g1').ticks();
-    places.push(to);
-  }
-  expect(hosts.watch.places('g1')).toEqual(places);
-  expect(await hosts.boots('g1')).toBe(1);
-  await hosts.neverTwice();
-});
+    const places = ['n1'];
+    for (let round = 0; round < 6; round++) {
+      const to = round % 2 === 0 ? 'n2' : 'n1';
+      expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
+      await closed('g1', to, 2_000);
+      await hosts.guest('g1').ticks();
+      places.push(to);
+    }
+    expect(hosts.watch.places('g1')).toEqual(places);
+    expect(await hosts.boots('g1')).toBe(1);
+    await hosts.neverTwice();
+  },
+);
 
-test.skipIf(missing)('the way back may begin as soon as it has arrived', async () => {
+test.skipIf(missing)('a guest can migrate back as soon as it has arrived', async () => {
   for (const to of ['n2', 'n1', 'n2', 'n1'])
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
   await closed('g1', 'n1', 2_000);
@@ -57,14 +60,14 @@ test.skipIf(missing)('the way back may begin as soon as it has arrived', async (
 });
 
 /** Resolves when its copy waits for its memory there. */
-async function underWay(name: string, to: string): Promise<void> {
-  const look = async (): Promise<true | undefined> =>
+async function inProgress(name: string, to: string): Promise<void> {
+  const check = async (): Promise<true | undefined> =>
     (await hosts.libvirt.virsh(to, 'domstate', name)).stdout.startsWith('paused') ? true : undefined;
-  await until(`the copy on ${to}`, look, 20_000, undefined, 50);
+  await until(`the copy on ${to}`, check, 20_000, undefined, 50);
 }
 
 test.skipIf(missing).each(['n1', 'n2'])(
-  'the daemon of %s is killed while it moves from n1 to n2: it runs on one of them, and nobody is fenced',
+  'the daemon on %s is killed during a migration from n1 to n2: one copy runs, and no node is fenced',
   async (node) => {
     if (hosts.watch.places('g2').at(-1) === 'n2') {
       expect(await migrate('g2', 'n1')).toMatchObject({ code: 'SUCCESS' });
@@ -72,7 +75,7 @@ test.skipIf(missing).each(['n1', 'n2'])(
     }
     await hosts.guest('g2').ticks();
     const moving = migrate('g2', 'n2').catch(String);
-    await underWay('g2', 'n2');
+    await inProgress('g2', 'n2');
     await hosts.crashDaemon(node);
     await moving;
     await hosts.together();

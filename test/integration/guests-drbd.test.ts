@@ -1,6 +1,6 @@
 /**
- * A guest on a DRBD device that is Primary where it runs: its host dies, comes back with old data, and is not used before that is
- * up to date.
+ * A guest on a DRBD device that is Primary where the guest runs. Its host dies, returns with stale data, and is not used
+ * until the resync has finished.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { drbdMissing } from '#test/lab/drbd.ts';
@@ -21,10 +21,10 @@ afterEach(async ({ task }) => {
 afterAll(async () => hosts?.destroy());
 
 test.skipIf(missing)(
-  'its host dies: the device is promoted when that is off, and the guest goes on from its disk',
+  'its host dies: the device is promoted once that host is off, and the guest boots from its disk',
   async () => {
     const { lab, drbd } = hosts;
-    // Such a host learns of the death from its cluster: DRBD's Secondaries notice it much later.
+    // A Secondary host detects the failure through the cluster, long before DRBD does.
     await drbd.when('n2', 'g1', 'Secondary', ({ role }) => role === 'Secondary');
     const reached = await hosts.guest('g1').ticks();
     await lab.setBootDelay('n1', 'never');
@@ -35,7 +35,7 @@ test.skipIf(missing)(
       true,
     );
     expect(drbd.side('n2', 'g1')).toMatchObject({ role: 'Primary', peerDisk: 'Outdated' });
-    // Frozen until n1 was off, and not even booted again.
+    // The I/O of g2 was suspended until n1 was off, but g2 was not restarted.
     await hosts.guest('g2').ticks();
     expect(await hosts.boots('g2')).toBe(1);
     await hosts.neverTwice();
@@ -43,7 +43,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)(
-  'the host comes back: the guest stays until the data is there, then goes home without a stop',
+  'the host returns: the guest stays until the resync has finished, then fails back live',
   async () => {
     const { lab, drbd, watch } = hosts;
     const [boots, places] = [await hosts.boots('g1'), watch.places('g1')];
@@ -53,7 +53,7 @@ test.skipIf(missing)(
     await hosts.boot('n1');
     await drbd.when('n1', 'g1', 'being filled', ({ resync }) => resync?.state === 'SyncTarget', 60_000);
     await hosts.together();
-    const explained = await until('what keeps it', async () => {
+    const explained = await until('the reason why it stays', async () => {
       const { stdout } = await hosts.picket('n2', 'explain', 'g1');
       return stdout.includes('n1') && /resync/.test(stdout) ? stdout : undefined;
     });
@@ -69,7 +69,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)(
-  'it is not started from a disk that is not up to date, and explain says why',
+  'it does not start from a disk that is not up to date, and explain shows why',
   async () => {
     const { drbd } = hosts;
     const control = await hosts.control('n2');
@@ -79,7 +79,7 @@ test.skipIf(missing)(
     drbd.setResyncTime(600_000);
     drbd.failDisk('n2', 'g1');
     expect((await hosts.lab.exec('n2', ['drbdadm', 'adjust', 'g1'])).code).toBe(0);
-    await until('n2 to be out of the question', async () => {
+    await until('n2 to be ineligible', async () => {
       const { stdout } = await hosts.picket('n2', 'explain', 'g1');
       return /n2.*DRBD g1.*Inconsistent/.test(stdout) ? true : undefined;
     });

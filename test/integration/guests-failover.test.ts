@@ -1,10 +1,10 @@
-/** A host with guests dies: it is fenced first, then its guests go on from their disks on the other host, and never on both. */
+/** A host with guests dies. It is fenced first, and its guests then boot on the peer, never running on both. */
 import { expect, test } from 'vitest';
 import { freshGuestHosts } from './guest-story.ts';
 
 const story = freshGuestHosts({ g1: { home: 'n1' }, g2: { home: 'n2' } });
 
-test('a dead host is powered off before its guests start on the other', { timeout: 120_000 }, async () => {
+test('a dead host is powered off before its guests start on the peer', { timeout: 120_000 }, async () => {
   const { hosts } = story;
   const { lab } = hosts;
   const reached = await hosts.guest('g1').ticks();
@@ -21,7 +21,7 @@ test('a dead host is powered off before its guests start on the other', { timeou
   expect(starting.length).toBeGreaterThan(0);
   expect(off?.at).toBeLessThanOrEqual(Math.min(...starting.map(({ at }) => at)));
   expect(hosts.watch.places('g1')).toEqual(['n1', 'n2']);
-  // The other guest never noticed.
+  // The guest on the survivor was not affected.
   expect(await hosts.boots('g2')).toBe(1);
   await hosts.neverTwice();
 
@@ -29,7 +29,7 @@ test('a dead host is powered off before its guests start on the other', { timeou
   await hosts.boot('n1');
   await hosts.together();
   await hosts.guest('g1').ticks();
-  // It comes back with its definition of the guest, and takes nothing.
+  // n1 returns with its definition of the guest, but does not take the guest back.
   expect(hosts.watch.places('g1')).toEqual(['n1', 'n2']);
   await hosts.neverTwice();
 });

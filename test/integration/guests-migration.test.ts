@@ -1,4 +1,4 @@
-/** Guests move live: by an operator's directive, not at all when that can't be, and never to two hosts at once. */
+/** Live migrations requested by an operator. A guest stays if it cannot migrate, and never runs on two hosts. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -13,7 +13,7 @@ beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createGuestHosts({
     g1: { home: 'n1' },
-    // Some 6 s to carry its memory.
+    // Its memory takes about 6 s to transfer.
     g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '4' } },
     g3: { home: 'n1' },
   });
@@ -28,21 +28,21 @@ const migrate = (name: string, to: string): Promise<CommandResult> =>
     .control('n2')
     .then((control) => control.service({ verb: 'migrate', service: `vm:${name}`, node: to }));
 
-/** It has never stopped counting, nor begun again. */
+/** Asserts that the guest is still counting and has booted only once. */
 async function neverInterrupted(name: string): Promise<void> {
   await hosts.guest(name).ticks();
   await hosts.neverTwice();
   expect(await hosts.boots(name)).toBe(1);
 }
 
-test.skipIf(missing)('to and fro, twenty times', { timeout: 240_000 }, async () => {
+test.skipIf(missing)('a guest migrates back and forth twenty times', { timeout: 240_000 }, async () => {
   await hosts.guest('g1').ticks();
   const places = ['n1'];
   for (let round = 0; round < 20; round++) {
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
     expect((await hosts.libvirt.virsh(to, 'domstate', 'g1')).stdout.trim()).toBe('running');
-    // So that somebody can have seen it there.
+    // This gives the watch time to observe the guest there.
     await hosts.guest('g1').ticks();
     places.push(to);
   }
@@ -53,7 +53,7 @@ test.skipIf(missing)('to and fro, twenty times', { timeout: 240_000 }, async () 
 });
 
 /** Resolves when its copy waits for its memory on n2. */
-async function underWay(name: string): Promise<void> {
+async function inProgress(name: string): Promise<void> {
   await until(
     'the copy on n2',
     async () =>
@@ -64,26 +64,29 @@ async function underWay(name: string): Promise<void> {
   );
 }
 
-test.skipIf(missing)('on its way status says how far it is; cancelled, it stays', async () => {
-  await hosts.guest('g2').ticks();
-  const moving = migrate('g2', 'n2');
-  await underWay('g2');
-  await hosts.says('n2', /vm:g2 migrates from n1 to n2: \d+ %/);
-  expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
-  const { code, message } = await moving;
-  expect(code).not.toBe('SUCCESS');
-  expect(message).toMatch(/cancel/);
-  await hosts.started('g2', 'n1');
-  await until('no copy on n2', async () =>
-    (await hosts.libvirt.virsh('n2', 'list', '--all')).stdout.includes('g2') ? undefined : true,
-  );
-  expect(hosts.watch.places('g2')).toEqual(['n1']);
-  await neverInterrupted('g2');
-});
+test.skipIf(missing)(
+  'status shows the progress, and a canceled migration leaves the guest in place',
+  async () => {
+    await hosts.guest('g2').ticks();
+    const moving = migrate('g2', 'n2');
+    await inProgress('g2');
+    await hosts.says('n2', /vm:g2 is migrating from n1 to n2: \d+ %/);
+    expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
+    const { code, message } = await moving;
+    expect(code).not.toBe('SUCCESS');
+    expect(message).toMatch(/cancel/);
+    await hosts.started('g2', 'n1');
+    await until('no copy on n2', async () =>
+      (await hosts.libvirt.virsh('n2', 'list', '--all')).stdout.includes('g2') ? undefined : true,
+    );
+    expect(hosts.watch.places('g2')).toEqual(['n1']);
+    await neverInterrupted('g2');
+  },
+);
 
-test.skipIf(missing)('a stop on its way ends the migration, then the guest', async () => {
+test.skipIf(missing)('a stop aborts the migration and then stops the guest', async () => {
   const moving = migrate('g2', 'n2');
-  await underWay('g2');
+  await inProgress('g2');
   const control = await hosts.control('n1');
   expect(await control.service({ verb: 'disable', service: 'vm:g2' })).toMatchObject({ code: 'SUCCESS' });
   expect((await moving).code).not.toBe('SUCCESS');
@@ -99,9 +102,9 @@ test.skipIf(missing)('a stop on its way ends the migration, then the guest', asy
   await hosts.guest('g2').ticks();
 });
 
-test.skipIf(missing)('the target is full: it stays, and the operator hears why', async () => {
+test.skipIf(missing)('the guest stays if the target lacks memory, and the reason is reported', async () => {
   await hosts.guest('g3').ticks();
-  // What the node's kernel says is free.
+  // This fakes the free memory that the node's kernel reports.
   const { lab } = hosts;
   const full = (await readFile('/proc/meminfo', 'utf8')).replace(
     /^(MemFree|MemAvailable|Buffers|Cached): .*/gm,

@@ -1,4 +1,4 @@
-/** Guests where systemd runs libvirt: a reboot of their host moves them live, and libvirt's own restarts touch nobody. */
+/** Guests on hosts where systemd runs libvirt. A host reboot migrates them, and a libvirt restart does not affect them. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
@@ -31,7 +31,7 @@ beforeAll(async () => {
   });
   await installLibvirtUnits(hosts, packages);
   await guest.define('n1');
-  // As docs/guests.md has it; the other host is left as Debian installs it.
+  // n1 is configured as in docs/guests.md, and n2 keeps Debian's defaults.
   await hosts.shell('n1', 'systemctl disable libvirt-guests');
   await hosts.shell('n2', 'systemctl start libvirt-guests');
   const timing = { keepalive: '200ms', warntime: '1s', deadtime: '5s', initdead: '20s' };
@@ -52,7 +52,7 @@ const webOn =
   ({ services }: StatusDocument): boolean =>
     services.some(({ id, owner, state }) => id === 'vm:web' && owner === node && state === 'started');
 
-/** One copy has counted all the time since the first boot, and nobody pressed its power button. */
+/** Asserts that one copy has been counting since the first boot, without a press of its power button. */
 async function neverInterrupted(): Promise<void> {
   await guest.ticks();
   const lines = await guest.console();
@@ -75,33 +75,35 @@ async function reboot(node: string, other: string): Promise<void> {
   await neverInterrupted();
   expect(watch.places('web').slice(-2)).toEqual([node, other]);
   await hosts.statusWhen(other, `${node} back`, ({ view }) => view?.members.length === 2);
-  // What libvirt-guests said as it stopped: it shuts down each guest that it finds. One that has just left may still be in its list.
+  // libvirt-guests shuts down every guest that it finds. Its list may still include a guest that has just left.
   const found = await hosts.shell(node, 'journalctl --boot -1 --identifier libvirt-guests.sh -o cat || true');
   if (!found.includes('domain is not running')) expect(found).not.toContain('web');
   expect((await lab.powerLog(node)).map(({ what }) => what)).toEqual(['boot', 'off', 'boot']);
   for (const each of lab.nodes) expect(await lab.orders(each)).toEqual([]);
 }
 
-test.skipIf(packages === undefined)('a guest goes on on the other host while its own one reboots', () =>
+test.skipIf(packages === undefined)('a guest keeps running on the peer while its host reboots', () =>
   reboot('n1', 'n2'),
 );
 
-test.skipIf(packages === undefined)('also where libvirt-guests would shut it down', () => reboot('n2', 'n1'));
+test.skipIf(packages === undefined)('it also survives where libvirt-guests would shut it down', () =>
+  reboot('n2', 'n1'),
+);
 
 test.skipIf(packages === undefined)(
-  'libvirtd restarts, and is away for an upgrade: nobody takes the guest for dead',
+  'the guest is not treated as dead while libvirtd restarts or is stopped for an upgrade',
   async () => {
     const qemu = (): Promise<string> => hosts.shell('n1', "pgrep -f '^/usr/bin/qemu.*guest=web,'");
-    const unasked = async (): Promise<boolean> =>
-      (await hosts.shell('n1', 'picket status')).includes('libvirt does not answer');
+    const isUnresponsive = async (): Promise<boolean> =>
+      /libvirt does not (respond|answer)/.test(await hosts.shell('n1', 'picket status'));
     const pid = await qemu();
     await hosts.shell('n1', 'systemctl restart libvirtd');
-    // The sockets first, or the next question of Picket starts it again.
+    // The sockets must stop first, or Picket's next query would activate libvirtd again.
     await hosts.shell('n1', 'systemctl stop "libvirtd*.socket"; systemctl stop libvirtd');
-    await until('a word of it', async () => ((await unasked()) ? true : undefined));
+    await until('the warning', async () => ((await isUnresponsive()) ? true : undefined));
     await guest.ticks();
     await hosts.shell('n1', 'systemctl start libvirtd-tcp.socket libvirtd');
-    await until('no word of it any more', async () => ((await unasked()) ? undefined : true));
+    await until('the warning to clear', async () => ((await isUnresponsive()) ? undefined : true));
     await neverInterrupted();
     expect(await qemu()).toBe(pid);
     const { services } = await hosts.status('n1');
@@ -110,7 +112,7 @@ test.skipIf(packages === undefined)(
 );
 
 test.skipIf(packages === undefined)(
-  'both hosts shut down: the guest does, too, by its power button',
+  'when both hosts shut down, the guest is shut down through its power button',
   async () => {
     const { lab } = hosts;
     await Promise.all(lab.nodes.map((node) => hosts.shell(node, 'systemctl poweroff')));

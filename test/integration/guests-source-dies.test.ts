@@ -1,7 +1,7 @@
 /**
- * A host dies while a guest moves live from it, at several moments of the way: it is fenced, then the guest runs on the other
- * host, as the copy that was on its way if that was complete, else from its disk. Never on both, and never nowhere because a
- * corpse was taken for it: what the target has received vanishes 6.7 s after its source.
+ * The source host dies at several moments of a live migration. After the fence, the guest runs on the target, as the
+ * migrated copy if that was complete, and otherwise from its disk. It never runs on both. An incomplete copy, which exits
+ * 6.7 s after its source, must not be mistaken for the guest.
  */
 import { expect, test } from 'vitest';
 import { thorough } from '#test/thorough.ts';

@@ -1,4 +1,4 @@
-/** A host is emptied, by an operator's directive or as it shuts down: its guests move live, and live they come back. */
+/** Guests migrate live off a host that is put in standby or shuts down, and fail back live. */
 import { expect, test } from 'vitest';
 import { freshGuestHosts } from './guest-story.ts';
 
@@ -27,7 +27,7 @@ test('standby moves all guests live, and online brings them back', { timeout: 24
   await hosts.neverTwice();
 });
 
-test('a host that shuts down sends its guests on as they run, and nobody fences it', {
+test('a host that shuts down migrates its guests live, and is not fenced', {
   timeout: 240_000,
 }, async () => {
   const { hosts } = story;

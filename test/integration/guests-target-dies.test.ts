@@ -1,16 +1,16 @@
-/** A host dies while a guest moves live to it, at three moments of the way: it is fenced, and the guest stays where it was. */
+/** The target host dies at three moments of a live migration. It is fenced, and the guest stays on the source. */
 import { expect, test } from 'vitest';
 import { back, MOVING, migrate, moment, settledOn, undisturbed } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-story.ts';
 
 const story = freshGuestHosts(MOVING);
 
-test('the target dies at three moments of a migration: the guest stays, and never notices', {
+test('the target dies at three moments of a migration: the guest stays and is not affected', {
   timeout: 300_000,
 }, async () => {
   const { hosts } = story;
   let whole = await undisturbed(hosts);
-  // How long a migration takes differs from one to the next: the guest may have arrived, and dies with its host then.
+  // Migration times vary, so the guest may already have arrived. It then dies with the target.
   let arrived = 0;
   const parts = [0.1, 0.3, 0.5];
   for (let stayed = 0; stayed < parts.length; ) {
@@ -21,7 +21,7 @@ test('the target dies at three moments of a migration: the guest stays, and neve
     await moment(wait);
     const killed = await hosts.lab.kill('n2');
     await settledOn(hosts, 'n1', 'n2', killed);
-    // Who asks may not hear of it any more, but the libvirts were asked where it executes.
+    // The command may never return a result, but the watch has recorded where the guest ran.
     const wasThere = (await moved) === 'SUCCESS' || hosts.watch.places('g1').slice(before).includes('n2');
     if (wasThere) {
       arrived += 1;

@@ -1,4 +1,4 @@
-/** Two hosts of the lab with real daemons, a cluster.xml on both, and a witness of what runs where. */
+/** Two lab hosts with real daemons, a shared cluster.xml, and witnesses that log where each service runs. */
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -18,7 +18,7 @@ import {
 import type { RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
-/** How the file fences: see LabCluster. */
+/** See LabCluster for the fencing options. */
 export interface Configured extends Pick<LabCluster, 'passwords' | 'fence' | 'methods' | 'fenceDaemon'> {
   /** A `<health>` that service web needs. */
   readonly health?: { readonly name: string; readonly xml: string };
@@ -28,39 +28,39 @@ export interface Configured extends Pick<LabCluster, 'passwords' | 'fence' | 'me
 
 export interface Hosts {
   readonly lab: Lab;
-  /** Writes cluster.xml, the same for both nodes. What is not given is as at the beginning. */
+  /** Writes the cluster.xml of both nodes. Omitted options have their initial values. */
   configure(version: number, how?: Configured): Promise<void>;
   /** Powers the node on and follows the events of this boot. */
   boot(node: string): Promise<Events>;
   status(node: string): Promise<StatusDocument>;
-  /** The command line, for a shell on a node. */
-  command(...words: readonly string[]): string;
-  /** The command line on that node. */
-  picket(node: string, ...words: readonly string[]): Promise<RunResult>;
-  /** Resolves with what `picket status` prints on that node as soon as that fits. */
+  /** The `picket` command line, for a shell on a node. */
+  command(...args: readonly string[]): string;
+  /** Runs `picket` on the node. */
+  picket(node: string, ...args: readonly string[]): Promise<RunResult>;
+  /** Resolves with the output of `picket status` on the node as soon as it matches. */
   says(node: string, pattern: RegExp, within?: number): Promise<string>;
-  /** Who ran the service, one entry for each change: `['n2', 'n1']` = first on n2, then on n1, and never on both. */
+  /** The nodes that ran the service, one entry per change. `['n2', 'n1']` means first n2, then n1, and never both. */
   witnessed(service: string): Promise<readonly string[]>;
   /** Resolves when the service's witness has run on that node. */
   witnessedOn(node: string, service: string): Promise<void>;
-  /** When the service's witness was on that node first, at or after `since`; ms since 1970. Undefined if never. */
+  /** When the service first ran on the node at or after `since`, in ms since 1970. Undefined if it never did. */
   firstOn(node: string, service: string, since: number): Promise<number | undefined>;
-  /** Resolves when that node is in a view of both. */
+  /** Resolves when the node's view contains both nodes. */
   together(node: string): Promise<void>;
-  /** What the daemons logged, for a failure's message. */
+  /** The daemons' logs, for failure messages. */
   logs(): Promise<string>;
   destroy(): Promise<void>;
 }
 
 const PICKET = `${ROOT}/src/apps/cli/picket.ts`;
 
-/** Appends who it is and when, twenty times a second, as long as it lives; without other programs, which cost more than it. */
+/** Logs the time and its host name twenty times a second. It uses only shell builtins, to keep the load low. */
 const WITNESS = `#!/bin/bash
 exec {nobody}<> <(:)
 while :; do echo "$EPOCHREALTIME $HOSTNAME" >>"$1"; read -rt 0.05 -u $nobody; done
 `;
 
-/** web: a witness and a real OCF agent, preferring n2. base: the same kind of witness on n1, of a lower priority. */
+/** web has a witness and a real OCF agent, and prefers n2. base has only a witness and a lower priority, and prefers n1. */
 function rm(witness: string, shared: string, { health, services = '' }: Configured): string {
   return `  <rm auto_failback="off">
     <failoverdomains>
@@ -78,7 +78,7 @@ function rm(witness: string, shared: string, { health, services = '' }: Configur
   </rm>`;
 }
 
-/** To be called once by a test file: each of its tests has hosts of its own, and says what they logged if it fails. */
+/** Call this once per test file. Each test gets its own hosts, whose logs are printed if it fails. */
 export function freshHosts(): { readonly hosts: Hosts } {
   let hosts: Hosts | undefined;
   beforeEach(async ({ skip }) => {
@@ -87,20 +87,20 @@ export function freshHosts(): { readonly hosts: Hosts } {
     hosts = await createHosts();
   });
   afterEach(async ({ task }) => {
-    // Not in onTestFailed: by then the logs are gone with the lab.
+    // onTestFailed would be too late, because the logs are deleted with the lab.
     if (task.result?.state === 'fail') console.error(await hosts?.logs());
     await hosts?.destroy();
     hosts = undefined;
   });
   return {
     get hosts() {
-      if (hosts === undefined) throw new Error('there are hosts within a test only');
+      if (hosts === undefined) throw new Error('the hosts exist only within a test');
       return hosts;
     },
   };
 }
 
-/** Builds the lab and writes the configuration with the right passwords; boots nothing. */
+/** Builds the lab and writes a configuration with the correct passwords, without booting any node. */
 async function createHosts(): Promise<Hosts> {
   const lab = await createLab({ password: PASSWORD });
   const witness = `${lab.shared}/witness`;
@@ -110,7 +110,7 @@ async function createHosts(): Promise<Hosts> {
   await chmod(witness, 0o755);
   for (const node of lab.nodes)
     await lab.install(node, `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node)}\n`);
-  const looks = async (service: string): Promise<readonly { at: number; node: string }[]> => {
+  const entries = async (service: string): Promise<readonly { at: number; node: string }[]> => {
     const text = await readFile(`${lab.shared}/${service}.log`, 'utf8').catch(() => '');
     const lines = text.split('\n').slice(0, -1);
     return lines
@@ -119,14 +119,14 @@ async function createHosts(): Promise<Hosts> {
       .toSorted((a, b) => a.at - b.at);
   };
   for (const service of ['web', 'base'])
-    lab.audit(async () => (alternates(await looks(service)) ? [`${service} ran twice`] : []));
+    lab.audit(async () => (alternates(await entries(service)) ? [`${service} ran twice`] : []));
   const hosts: Hosts = {
     lab,
     configure: (version, how = {}) =>
       writeCluster(lab, {
         name: 'hosts',
         version,
-        // Deadtime well above what a loaded machine makes a healthy node wait.
+        // The deadtime is well above the delays that a loaded machine causes.
         timing: { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '20s' },
         rm: rm(witness, lab.shared, how),
         ...how,
@@ -138,9 +138,9 @@ async function createHosts(): Promise<Hosts> {
       return events;
     },
     status: async (node) => getStatus(await lab.inside(node, SOCKET)),
-    command: (...words) => [process.execPath, PICKET, '--socket', SOCKET, ...words].join(' '),
-    picket: (node, ...words) =>
-      lab.exec(node, [process.execPath, PICKET, '--socket', SOCKET, ...words], {
+    command: (...args) => [process.execPath, PICKET, '--socket', SOCKET, ...args].join(' '),
+    picket: (node, ...args) =>
+      lab.exec(node, [process.execPath, PICKET, '--socket', SOCKET, ...args], {
         timeout: 60_000,
       }),
     async says(node, pattern, within) {
@@ -152,11 +152,11 @@ async function createHosts(): Promise<Hosts> {
       return await until(`status of ${node} with ${pattern}`, look, within, () => last);
     },
     async witnessed(service) {
-      const nodes = (await looks(service)).map(({ node }) => node);
+      const nodes = (await entries(service)).map(({ node }) => node);
       return nodes.filter((node, index) => node !== nodes[index - 1]);
     },
     async firstOn(node, service, since) {
-      return (await looks(service)).find((look) => look.node === node && look.at >= since)?.at;
+      return (await entries(service)).find((look) => look.node === node && look.at >= since)?.at;
     },
     async witnessedOn(node, service) {
       await until(`the witness on ${node}`, async () =>
@@ -190,14 +190,14 @@ function alternates(lines: readonly { at: number; node: string }[]): boolean {
   });
 }
 
-/** Boots both and waits until both services run where they belong; the events are n1's and n2's. */
+/** Boots both nodes, waits until both services run on their preferred nodes, and returns each node's events. */
 export async function bootBoth(hosts: Hosts): Promise<{ readonly n1: Events; readonly n2: Events }> {
   const [n1, n2] = await Promise.all([hosts.boot('n1'), hosts.boot('n2')]);
   await Promise.all([startedOn(n1, 'n2', 'web'), startedOn(n1, 'n1', 'base')]);
   return { n1, n2 };
 }
 
-/** Resolves when the service was started there, by these events. */
+/** Resolves when these events show that the service has started on the node. */
 export async function startedOn(
   events: Events,
   node: string,

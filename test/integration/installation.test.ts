@@ -1,6 +1,6 @@
 /**
- * Packages on hosts with a real systemd: the .deb on n1, the .rpm on n2. Installed, replaced under running services, removed, purged.
- * `npm run test:lab` does it in a clean Debian.
+ * Installs, upgrades, removes and purges the packages on hosts with a real systemd: the .deb on n1 and the .rpm on n2.
+ * `npm run test:lab` uses a clean Debian system.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -20,14 +20,14 @@ const RM = `<rm auto_failback="off">
   <failoverdomains><failoverdomain name="n1" ordered="1"><failoverdomainnode name="n1" priority="1"/></failoverdomain></failoverdomains>
   <service name="shop" domain="n1"><process name="app" command="exec sleep infinity"/></service>
 </rm>`;
-/** The later one differs by its name alone. */
+/** The two versions differ only in their number. */
 const VERSIONS = ['0.1.0', '0.1.0+20260101000000.abcdef01'];
-/** What a host has of Picket. */
+/** Lists Picket's files on a host. */
 const TRACES =
   'ls -d /etc/*picket* /etc/*/*picket* /etc/libvirt/hooks/*/* /run/*picket* /usr/bin/*picket* /usr/lib/*picket* /usr/share/*/*picket* /var/lib/*picket* 2>/dev/null || true';
 
 let hosts: SystemdHosts;
-/** By host, the earlier version first. */
+/** The packages for each host, the earlier version first. */
 let packages: Readonly<Record<string, readonly string[]>> = {};
 let archive = '';
 beforeAll(async () => {
@@ -51,32 +51,32 @@ const shopOn =
   ({ services }: StatusDocument): boolean =>
     services.some(({ id, owner, state }) => id === 'service:shop' && owner === node && state === 'started');
 
-/** Installs, updates or goes back. Resolves with what is said. */
+/** Installs, upgrades or downgrades the package. Resolves with the output. */
 const install = (node: string, version: number): Promise<string> =>
   node === 'n1'
     ? hosts.dpkg(node, `--install ${packages[node]?.[version]}`)
     : hosts.shell(node, `rpm ${RPM} --upgrade --oldpackage ${packages[node]?.[version]} 2>&1`, {
         timeout: 120_000,
       });
-/** The list of packages is the host's own, and knows nothing of what Debian has. */
+/** rpm uses a separate database, which does not list Debian's packages. */
 const RPM = '--dbpath /var/lib/rpm-lab --nodeps';
 
-/** The process of the service, and the daemon's. */
-async function look(node: string): Promise<readonly string[]> {
-  const said = await hosts.shell(
+/** The PIDs of the service and of the daemon. */
+async function pids(node: string): Promise<readonly string[]> {
+  const output = await hosts.shell(
     node,
     'pgrep -f "^sleep infinity"; systemctl show picket -p MainPID --value',
   );
-  return said.split('\n');
+  return output.split('\n');
 }
 
-/** Installs one version after the other; the service must not notice, and nobody is fenced. */
+/** Installs each version in turn, and asserts that the service is not restarted and no node is fenced. */
 async function replaceUnderService(node: string, versions: readonly number[]): Promise<void> {
   await hosts.statusWhen(node, 'shop here', shopOn(node));
-  const [app, ...daemons] = await look(node);
+  const [app, ...daemons] = await pids(node);
   for (const version of versions) {
     await install(node, version);
-    const [same, daemon = ''] = await look(node);
+    const [same, daemon = ''] = await pids(node);
     expect(same).toBe(app);
     expect(daemons).not.toContain(daemon);
     daemons.push(daemon);
@@ -91,10 +91,10 @@ async function replaceUnderService(node: string, versions: readonly number[]): P
 }
 
 test.skipIf(missing)(
-  'a host without a configuration gets everything, starts nothing, and is told what is next',
+  'a fresh installation installs all files, starts nothing, and prints the next step',
   async () => {
     for (const node of hosts.lab.nodes) {
-      // libvirt is there, and its hook has to follow.
+      // The hook is installed only where libvirt is present.
       await hosts.shell(node, 'mkdir -p /etc/libvirt');
       expect(await install(node, 0)).toMatch(/^picket: installed\. Next, .* picket init$/m);
       expect(await hosts.shell(node, 'getent group picket')).toMatch(/^picket:/);
@@ -111,7 +111,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)(
-  'another version replaces the daemon under its services, and so does the way back',
+  'an upgrade or a downgrade replaces the daemon while its services keep running',
   async () => {
     await startPicket(hosts, { name: 'packages', timing: TIMING, rm: RM, fence: { agent: 'fence_ipmi' } });
     await replaceUnderService('n1', [1, 0]);
@@ -121,7 +121,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)(
-  'a version that could not read the state of this host is refused, and nothing is touched',
+  "a version that cannot read this host's state is refused, and nothing changes",
   async () => {
     for (const node of hosts.lab.nodes) {
       const ledger = '/var/lib/picket/ledger';
@@ -129,13 +129,15 @@ test.skipIf(missing)(
         node,
         `cp -a ${ledger} /root; sed -i "1s/^picket-ledger [0-9]*/picket-ledger 99/" ${ledger}`,
       );
-      await expect(install(node, 0)).rejects.toThrow('written by a later version, which this one');
+      await expect(install(node, 0)).rejects.toThrow(
+        'a newer version wrote /var/lib/picket/ledger in format 99',
+      );
       await hosts.shell(node, `mv /root/ledger ${ledger}; systemctl is-active picket; picket status`);
     }
   },
 );
 
-/** Removes the package where the service is frozen, which is refused, and then for good. */
+/** Asserts that removal is refused while the service is frozen, then removes the package. */
 async function removeFrom(node: string): Promise<void> {
   const remove = (): Promise<string> =>
     node === 'n1'
@@ -143,7 +145,7 @@ async function removeFrom(node: string): Promise<void> {
       : hosts.shell(node, `rpm ${RPM} --erase picket 2>&1`, { timeout: 60_000 });
   await hosts.shell(node, 'picket freeze shop');
   await expect(remove()).rejects.toThrow(
-    "picket: not removed: this host can't leave its cluster:\nservice:shop is frozen: picket thaw service:shop",
+    'picket: not removed: this host cannot leave its cluster:\nservice:shop is frozen: picket thaw service:shop',
   );
   await hosts.shell(
     node,
@@ -157,7 +159,7 @@ async function removeFrom(node: string): Promise<void> {
 }
 
 test.skipIf(missing)(
-  'it is removed only when its services can go, and leaves nothing that refuses guests',
+  'removal requires that the services can move, and leaves no hook that refuses guests',
   async () => {
     await removeFrom('n2');
     const { fences } = await hosts.statusWhen(
@@ -166,32 +168,29 @@ test.skipIf(missing)(
       (status) => status.view?.members.length === 1 && shopOn('n1')(status),
     );
     expect(fences).toEqual([]);
-    // The last host: the service stops.
+    // n1 is the last host, so the service stops.
     await removeFrom('n1');
   },
 );
 
-test.skipIf(missing)(
-  'what it knew is purged only while no picketd runs, and then without a trace',
-  async () => {
-    // As one from a clone listens.
-    await hosts.shell(
-      'n1',
-      'systemd-run --unit=other --socket-property=ListenStream=/run/picket/control.sock /bin/true',
-    );
-    await expect(hosts.dpkg('n1', '--purge picket')).rejects.toThrow('a picketd runs on this host');
-    await hosts.shell('n1', 'ls /etc/picket/cluster.xml /var/lib/picket/ledger; systemctl stop other.socket');
-    await hosts.dpkg('n1', '--purge picket');
-    expect(await hosts.shell('n1', TRACES)).toBe('');
-  },
-);
+test.skipIf(missing)('a purge is refused while picketd runs, and otherwise removes all files', async () => {
+  // This imitates a picketd that runs from a clone.
+  await hosts.shell(
+    'n1',
+    'systemd-run --unit=other --socket-property=ListenStream=/run/picket/control.sock /bin/true',
+  );
+  await expect(hosts.dpkg('n1', '--purge picket')).rejects.toThrow('picketd is running on this host');
+  await hosts.shell('n1', 'ls /etc/picket/cluster.xml /var/lib/picket/ledger; systemctl stop other.socket');
+  await hosts.dpkg('n1', '--purge picket');
+  expect(await hosts.shell('n1', TRACES)).toBe('');
+});
 
 test.skipIf(missing)('the .tar.gz installs and removes itself', async () => {
-  const said = await hosts.shell(
+  const output = await hosts.shell(
     'n1',
     `tar -xzf ${archive} -C /; /usr/lib/picket/setup install 2>&1; picket --version`,
   );
-  expect(said).toContain('picket init');
+  expect(output).toContain('picket init');
   await hosts.shell('n1', '/usr/lib/picket/setup purge');
   expect(await hosts.shell('n1', TRACES)).toBe('');
 });

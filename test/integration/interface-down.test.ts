@@ -1,4 +1,4 @@
-/** One of two links loses its interface, its address or its route on one host. That costs the link, and nothing else. */
+/** One of two links loses its interface, address or route on one host. Only that link is affected. */
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { until } from '#test/lab/until.ts';
@@ -6,7 +6,7 @@ import { bootBoth, freshHosts, startedOn } from './hosts.ts';
 
 const story = freshHosts();
 
-test('the host stays a member, its services go on and are looked after, and its daemon can start again', {
+test('the host stays a member, its services stay managed, and its daemon can restart', {
   timeout: 180_000,
 }, async () => {
   const { hosts } = story;
@@ -28,14 +28,14 @@ test('the host stays a member, its services go on and are looked after, and its 
 
   for (const state of ['down', 'no-route', 'no-address'] as const) {
     await lab.setInterface('n2', 'lan0', state);
-    await hosts.says('n1', /link lan0: (down between n1 and n2|n[12] does not hear n[12])/);
+    await hosts.says('n1', /link lan0: (down between n1 and n2|n[12] receives no heartbeats from n[12])/);
     await recovered();
-    // A daemon that starts now has one link to start with.
+    // A daemon that starts now can bind only one link.
     if (state === 'no-address') {
       expect((await hosts.picket('n2', 'restart-daemon')).code).toBe(0);
       await hosts.says(
         'n2',
-        /link lan0: n2 does not use it yet: .*no interface of this host has that address/,
+        /link lan0: n2 is not using it yet: .*no interface on this host has that address/,
       );
       await hosts.together('n2');
       await recovered();
@@ -44,7 +44,7 @@ test('the host stays a member, its services go on and are looked after, and its 
     await Promise.all([quiet('n1'), quiet('n2')]);
   }
 
-  // An address stays on an interface that is switched off, and would be back with it.
+  // An address stays on an interface that is down, and would return when the interface comes up.
   const holders = async (ip: string): Promise<readonly string[]> => {
     const lists = lab.nodes.map(
       async (node) => [node, await lab.exec(node, ['ip', '-brief', 'address'])] as const,
@@ -54,8 +54,8 @@ test('the host stays a member, its services go on and are looked after, and its 
     );
   };
   const serve = async (version: number, ip: string): Promise<string> => {
-    const look = '<action name="status" interval="1s"/>';
-    const services = `<service name="addr" domain="prefer-n2"><ip address="${ip}">${look}</ip></service>`;
+    const monitor = '<action name="status" interval="1s"/>';
+    const services = `<service name="addr" domain="prefer-n2"><ip address="${ip}">${monitor}</ip></service>`;
     await hosts.configure(version, { services });
     const { code, stdout, stderr } = await hosts.picket('n1', 'reload');
     return `${code} ${stdout}${stderr}`;

@@ -1,4 +1,4 @@
-/** What the stories of three and of five members share: how they begin and end, and what `nothing happened` means. */
+/** Shared by the tests with three and five members: setup, teardown and common assertions. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed } from 'vitest';
 import type { Fault } from '#test/lab/faults.ts';
@@ -9,7 +9,7 @@ import { overlaps } from './witnessed.ts';
 
 export interface Roles {
   readonly coordinator: string;
-  /** One that does not coordinate. */
+  /** A member that is not the coordinator. */
   readonly member: string;
   /** All but the coordinator. */
   readonly followers: readonly string[];
@@ -21,27 +21,27 @@ export interface Story {
   readonly members: Members;
   roles(): Promise<Roles>;
   /**
-   * Runs `work` and waits until the cluster is whole: no service was moved or restarted meanwhile and nobody was shot.
-   * Resolves with whether the view is still the same.
+   * Runs `work`, waits until the cluster has settled, and asserts that no service was moved or restarted and no node was
+   * fenced. Resolves with whether the view is unchanged.
    */
   undisturbed(work: () => Promise<void>): Promise<{ readonly sameView: boolean }>;
-  /** These faults and no others for twice deadtime, then none. */
+  /** Applies exactly these faults for twice the deadtime. */
   faultsForAWhile(faults: readonly Fault[]): Promise<void>;
-  /** Runs `work` while these nodes, once switched off, stay at their firmware; then boots them and waits until all is whole. */
+  /** Runs `work` while these nodes cannot boot, then boots them and waits until the cluster has settled. */
   withoutReboot(nodes: readonly string[], work: () => Promise<void>): Promise<void>;
-  /** Nothing runs now that did not run then; something may have been stopped. */
+  /** Asserts that no service has started since then. Services may have stopped. */
   nothingNewSince(then: ReadonlyMap<string, string>): Promise<void>;
-  /** Every daemon is told to end, and comes back, one after another; each time every service comes home. */
+  /** Restarts each daemon in turn, and waits each time until every service has failed back. */
   rollingRestart(): Promise<void>;
-  /** Runs `work` and waits until the node's daemon has ended; resolves with how. */
+  /** Runs `work`, waits until the node's daemon has exited, and resolves with its exit code. */
   endOf(node: string, work: () => Promise<void>): Promise<string>;
 }
 
 const missing = await labMissing();
 
 /**
- * To be called once by a test file. Each of its tests begins with all nodes as members and every service at home, and
- * fails when a service ever ran twice at once. `deadtime` in ms.
+ * Call this once per test file. Each test begins with all nodes as members and every service on its home node, and fails if
+ * a service ever ran twice. `deadtime` is in ms.
  */
 export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes): Story {
   let members: Members | undefined;

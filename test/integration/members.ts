@@ -1,6 +1,6 @@
 /**
- * Three to five hosts of the lab with real daemons under a supervisor, one service at home on each, and one log of all
- * services' witnesses.
+ * Three to five lab hosts with supervised real daemons. Each node is the home of one service, and all witnesses write to
+ * one log.
  */
 import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,44 +21,44 @@ import {
 import { until } from '#test/lab/until.ts';
 import { overlaps, type Run, readRuns, runningNow } from './witnessed.ts';
 
-/** Short, so that even 30 % loss never makes a link silent for warntime. */
+/** Short enough that even 30 % packet loss never silences a link for warntime. */
 const KEEPALIVE_MS = 100;
 const WARNTIME_MS = 2_000;
-/** Well above what a loaded machine makes a healthy node wait. */
+/** Well above the delays that a loaded machine causes. */
 export const DEADTIME_MS = 3_000;
-const PATIENCE_MS = 60_000;
-const LOOK_MS = 100;
+const TIMEOUT_MS = 60_000;
+const POLL_MS = 100;
 
 export interface Members {
   readonly lab: Lab;
   /** n1 .. */
   readonly nodes: readonly string[];
-  /** s1 .., at home on the node of the same number. */
+  /** s1, s2 and so on. Each prefers the node with the same number. */
   readonly services: readonly string[];
   status(node: string): Promise<StatusDocument>;
   /** The coordinator of the view of `node`. */
   coordinator(node?: string): Promise<string>;
   runs(): Promise<readonly Run[]>;
-  /** Which service runs where by the witnesses: SERVICE -> `NODE PID`. */
+  /** SERVICE -> `NODE PID`, according to the witnesses. */
   running(): Promise<ReadonlyMap<string, string>>;
-  /** Resolves when these nodes are the members of one view, quorate, and run all services; the witnesses say so too. */
+  /** Resolves when these nodes form one quorate view and run all services, as confirmed by the witnesses. */
   carriedBy(nodes: readonly string[]): Promise<void>;
   /** Resolves when all nodes are members of one view and every service runs at home. */
   settled(): Promise<void>;
-  /** The nodes whose BMC was told to switch them off at `since` (ms since 1970) or later. */
+  /** The nodes whose BMC received a power-off command at or after `since` (ms since 1970). */
   shotSince(since: number): Promise<readonly string[]>;
-  /** A signal to the daemon alone; its services run on. */
+  /** Signals only the daemon, so its services keep running. */
   signal(node: string, name: 'KILL' | 'TERM' | 'STOP' | 'CONT'): Promise<void>;
-  /** Whether the supervisor starts the daemon again when it has ended; true after every boot. */
+  /** Sets whether the supervisor restarts the daemon after it exits. Every boot resets this to true. */
   setRestart(node: string, restart: boolean): Promise<void>;
-  /** How often a daemon of the node has ended, and how: `0` of its own accord, `137` by SIGKILL. */
+  /** The exit codes of the node's daemons: `0` for a normal exit, `137` for SIGKILL. */
   ends(node: string): Promise<readonly string[]>;
-  /** What the daemons logged last, for a failure's message. */
+  /** The end of the daemons' logs, for failure messages. */
   logs(): Promise<string>;
   destroy(): Promise<void>;
 }
 
-/** Every service prefers its home, then the nodes after it, and goes home when it can. */
+/** Every service prefers its home node, then the following nodes, and fails back when it can. */
 function rmXml(nodes: readonly string[], command: (service: string) => string): string {
   const domains = nodes.map((home, index) =>
     failoverDomain(`at-${home}`, [...nodes.slice(index), ...nodes.slice(0, index)]),
@@ -73,7 +73,7 @@ function rmXml(nodes: readonly string[], command: (service: string) => string): 
   </rm>`;
 }
 
-/** The folder of the installation that a node runs; undefined: what is tested. */
+/** Returns the directory of the installation that a node runs. The default is the version under test. */
 export type Homes = (lab: Lab, node: string) => Promise<string>;
 
 async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void> {
@@ -91,7 +91,7 @@ async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void>
       initdead: '30s',
     },
     rm: rmXml(nodes, (service) => `exec ${shared}/witness.py ${service} ${shared}/witnessed.log`),
-    // A BMC that does not obey is tried again soon.
+    // A fence with an unresponsive BMC is retried soon.
     fence: { power_timeout: '5' },
   });
   for (const node of nodes) {
@@ -99,7 +99,7 @@ async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void>
   }
 }
 
-/** Builds the lab and boots all nodes; `settled` says when they are there. `deadtime` in ms. */
+/** Builds the lab and boots all nodes. Use `settled` to wait for the cluster. `deadtime` is in ms. */
 export async function bootMembers(count: number, deadtime: number, homes?: Homes): Promise<Members> {
   const nodes = Array.from({ length: count }, (_, index) => `n${index + 1}`);
   const lab = await createLab({ nodes, password: PASSWORD });
@@ -131,7 +131,7 @@ function assemble(lab: Lab): Members {
     );
     return `\n${short.join('\n')}\nrunning: ${JSON.stringify([...(await running())])}`;
   };
-  /** The witnesses' places are looked at last: what runs at the end is what counts. */
+  /** The witnesses are checked last, because only the final placement matters. */
   const carry = (
     what: string,
     members: readonly string[],
@@ -140,7 +140,7 @@ function assemble(lab: Lab): Members {
     until(
       what,
       async () => {
-        await sleep(LOOK_MS);
+        await sleep(POLL_MS);
         const all = await Promise.all(members.map((node) => status(node).catch(() => undefined)));
         const agreed = all.every(
           (one) =>
@@ -156,7 +156,7 @@ function assemble(lab: Lab): Members {
         const seen = services.every((service) => fits(service, now.get(service)?.split(' ')[0] ?? ''));
         return seen ? true : undefined;
       },
-      PATIENCE_MS,
+      TIMEOUT_MS,
       known,
     );
   const held = (node: string): Promise<string> => lab.inside(node, '/run/held');

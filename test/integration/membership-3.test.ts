@@ -1,6 +1,6 @@
 /**
- * Three real daemons, each in a network namespace of its own with a BMC, through the faults of a cluster's life. Whatever
- * is done to them: by the witnesses' own log no service ever runs twice at once, and in the end every service runs at home.
+ * Typical faults with three real daemons, each in its own network namespace with a BMC. The witnesses' log must show that no
+ * service ever runs twice, and every service must end up on its home node.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -22,7 +22,7 @@ test('a node that is cut off is fenced; the majority keeps its own services and 
   for (const [service, where] of before) {
     if (!where.startsWith(member)) expect(now.get(service)).toBe(where);
   }
-  // It boots into the broken network: alone it starts nothing.
+  // The node boots into the broken network, and starts nothing while it is alone.
   await until('its next daemon', () => members.status(member).catch(() => undefined));
   await sleep(2 * DEADTIME_MS);
   await story.nothingNewSince(now);
@@ -31,7 +31,7 @@ test('a node that is cut off is fenced; the majority keeps its own services and 
   expect(await members.shotSince(cut)).toEqual([member]);
 });
 
-test('a coordinator that is cut off is fenced by the others, who agree on another one', async () => {
+test('an isolated coordinator is fenced by the other nodes, which agree on a new one', async () => {
   const { members } = story;
   const { coordinator, followers } = await story.roles();
   const cut = await members.lab.setFaults(partition([coordinator], followers));
@@ -42,7 +42,7 @@ test('a coordinator that is cut off is fenced by the others, who agree on anothe
   await members.settled();
 });
 
-test('a node that hears all and that nobody hears is fenced', async () => {
+test('a node that receives heartbeats but cannot send any is fenced', async () => {
   const { members } = story;
   const { member, others } = await story.roles();
   const cut = await members.lab.setFaults(others.map((to) => ({ from: member, to })));
@@ -52,13 +52,13 @@ test('a node that hears all and that nobody hears is fenced', async () => {
   await members.settled();
 });
 
-test('a network that loses 30 % of everything moves no service and changes no view', async () => {
+test('30 % packet loss moves no service and changes no view', async () => {
   const { members } = story;
   const { sameView } = await story.undisturbed(() => story.faultsForAWhile(loss(30, members.nodes)));
   expect(sameView).toBe(true);
 });
 
-test('one link of two that is cut changes no view', async () => {
+test('cutting one of two links changes no view', async () => {
   const { member, others } = await story.roles();
   const faults = partition([member], others).map((fault) => ({ ...fault, networks: ['lan0'] as const }));
   const { sameView } = await story.undisturbed(() => story.faultsForAWhile(faults));
@@ -66,7 +66,7 @@ test('one link of two that is cut changes no view', async () => {
 });
 
 test.each(['member', 'coordinator'] as const)(
-  'a %s that stands still for twice deadtime is fenced before its services start elsewhere',
+  'a %s that stalls for twice the deadtime is fenced before its services start elsewhere',
   async (role) => {
     const { members } = story;
     const node = (await story.roles())[role];
@@ -80,7 +80,7 @@ test.each(['member', 'coordinator'] as const)(
 );
 
 test.each(['member', 'coordinator'] as const)(
-  'a %s wakes up from twice deadtime while its BMC does not obey: nothing of it has been started elsewhere',
+  'a %s stalls for twice the deadtime while its BMC ignores commands: its services do not start elsewhere',
   async (role) => {
     const { members } = story;
     const node = (await story.roles())[role];

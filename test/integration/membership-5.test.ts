@@ -1,6 +1,6 @@
 /**
- * Five real daemons: what three can't show. Halves of unequal size, several deaths at once, everybody alone, and two members
- * that don't hear each other while all others hear both.
+ * Faults that need five real daemons: unequal partitions, simultaneous failures, total isolation, and two members that lose
+ * only each other.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { DEADTIME_MS } from './members.ts';
 
 const story = tellStory(5);
 
-test('two of five are cut off, the coordinator among them: both are fenced, three go on', async () => {
+test('two of five are cut off, including the coordinator: both are fenced, and three continue', async () => {
   const { members } = story;
   const { coordinator, member, followers } = await story.roles();
   const minority = [coordinator, member];
@@ -27,7 +27,7 @@ test('two of five are cut off, the coordinator among them: both are fenced, thre
   await members.settled();
 });
 
-test('everybody is alone for twice deadtime: nobody shoots or starts anything, nor when they meet again', async () => {
+test('all nodes are isolated for twice the deadtime: none is fenced, even after they reconnect', async () => {
   const { members } = story;
   const began = Date.now();
   const before = await members.running();
@@ -40,13 +40,13 @@ test('everybody is alone for twice deadtime: nobody shoots or starts anything, n
   expect(await members.shotSince(began)).toEqual([]);
 });
 
-test('two members that do not hear each other stay members: all the others hear both', async () => {
+test('two members that lose only each other remain members', async () => {
   const { followers } = await story.roles();
   const [from = '', to = ''] = followers;
   await story.undisturbed(() => story.faultsForAWhile([{ from, to }]));
 });
 
-test('two nodes lose power at once, the coordinator among them: their services start on the other three', async () => {
+test('two nodes lose power together, including the coordinator: their services start on the other three', async () => {
   const { members } = story;
   const { coordinator, member, followers } = await story.roles();
   const others = followers.filter((node) => node !== member);
@@ -56,7 +56,7 @@ test('two nodes lose power at once, the coordinator among them: their services s
   });
 });
 
-test('a network that loses 30 % of everything moves no service and changes no view', async () => {
+test('30 % packet loss moves no service and changes no view', async () => {
   const { members } = story;
   const { sameView } = await story.undisturbed(() => story.faultsForAWhile(loss(30, members.nodes)));
   expect(sameView).toBe(true);

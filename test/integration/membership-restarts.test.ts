@@ -1,4 +1,4 @@
-/** Daemons that end and come back, killed or told to: no node is fenced for it. */
+/** No node is fenced when its daemon is killed or stopped and then restarts. */
 
 import { expect, test } from 'vitest';
 import { withContext } from '#test/deadline.ts';
@@ -6,10 +6,10 @@ import { tellStory } from './member-story.ts';
 import { bootMembers } from './members.ts';
 import { overlaps } from './witnessed.ts';
 
-/** Only the order of things counts: a busy machine has time enough to start a daemon. */
+/** Only the order of events matters, so the deadtime leaves a busy machine enough time to start a daemon. */
 const story = tellStory(3, 15_000);
 
-test('a daemon that is killed and comes back within deadtime costs nobody anything', async () => {
+test('a daemon that is killed and restarts within deadtime causes no disruption', async () => {
   const { members } = story;
   for (const node of members.nodes) {
     await story.undisturbed(async () => {
@@ -18,28 +18,28 @@ test('a daemon that is killed and comes back within deadtime costs nobody anythi
   }
 });
 
-test('all daemons are killed at once and come back: no service notices', async () => {
+test('all daemons are killed simultaneously and restart: no service is affected', async () => {
   const { members } = story;
   await story.undisturbed(async () => {
     await Promise.all(members.nodes.map((node) => members.signal(node, 'KILL')));
   });
 });
 
-test('all daemons are restarted one after another: services move away and come home, nobody is fenced', async () => {
+test('a rolling restart moves services away and back, and no node is fenced', async () => {
   const { members } = story;
   const began = Date.now();
   await story.rollingRestart();
   expect(await members.shotSince(began)).toEqual([]);
 });
 
-test('of two nodes one dies while the daemon of the other restarts: that one takes over', {
+test("one of two nodes dies while its peer's daemon restarts: the peer takes over", {
   timeout: 180_000,
 }, async () => {
   const pair = await bootMembers(2, 10_000);
   try {
     await pair.settled();
     await pair.lab.setBootDelay('n2', 'never');
-    // No sign of life of n2 reaches the daemon that comes back.
+    // The restarted daemon never receives a heartbeat from n2.
     await Promise.all([pair.signal('n1', 'KILL'), pair.lab.kill('n2')]);
     await pair.carriedBy(['n1']);
     expect(overlaps(await pair.runs())).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Failures that leave both hosts up. Each time both of them name the cause, since when it is so, and a command; typed as it stands
- * there, once its condition holds, the command ends it.
+ * Failures that leave both hosts up. Each host must report the cause, the start time and a command. Once its condition
+ * holds, that command must resolve the problem when it is run verbatim.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
@@ -15,22 +15,22 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
   test('one of two cables is pulled', async () => {
     const { night } = story;
     await night.lab.cutLinks('n2', { only: 'lan0' });
-    const told = await night.both(/^link lan0: down between .* \(n2: no carrier\); lan1 is fine/);
+    const reports = await night.both(/^link lan0: down between .* \(n2: no carrier\); lan1 is fine/);
     await night.lab.heal('n2');
-    for (const { steps } of told) expect(await night.type(steps[0], 'n1')).toContain('state UP');
+    for (const { steps } of reports) expect(await night.type(steps[0], 'n1')).toContain('state UP');
     await Promise.all([night.silent('n1', LINK), night.silent('n2', LINK)]);
   });
 
-  test('one link passes one way only', async () => {
+  test('one link works in one direction only', async () => {
     const { night } = story;
     await night.lab.setFaults([{ from: 'n2', to: 'n1', networks: ['lan0'] }]);
-    const told = await night.both(/^link lan0: n1 does not hear n2; lan1 is fine/);
+    const reports = await night.both(/^link lan0: n1 receives no heartbeats from n2; lan1 is fine/);
     await night.lab.setFaults([]);
-    for (const [index, { steps }] of told.entries()) await night.type(steps[0], `n${index + 1}`);
+    for (const [index, { steps }] of reports.entries()) await night.type(steps[0], `n${index + 1}`);
     await Promise.all([night.silent('n1', LINK), night.silent('n2', LINK)]);
   });
 
-  test('services do not start, or do not stay up', async () => {
+  test('services fail to start, or keep failing', async () => {
     const { night } = story;
     const { shared } = night.lab;
     const process = (name: string, command: string): string =>
@@ -44,24 +44,28 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
         `[ -e ${shared}/room ] || { sleep 1; echo too many open files &gt;&amp;2; exit 1; }; exec sleep infinity`,
       ),
     ];
-    // It waits for services that may still start.
+    // The push waits for services that may still start.
     const pushed = night.push({ version: 2, services: [...wrong, address('')].join('\n') });
 
-    const missing = await night.both(/^service:missing does not (start|stay up) on .*shopd: not found/);
-    const flaky = await night.both(/^service:flaky does not (start|stay up) on .*too many open files/);
+    const missing = await night.both(
+      /^service:missing (failed to start|keeps failing): on .*shopd: not found/,
+    );
+    const flaky = await night.both(
+      /^service:flaky (failed to start|keeps failing): on .*too many open files/,
+    );
     const wait = await night.both(
-      /^service:address does not start on n1 and n2: .*the ip parameter\) is mandatory/,
+      /^service:address failed to start: on n1 and n2: .*the ip parameter\) is mandatory/,
     );
 
     await writeFile(`${shared}/shopd`, '#!/bin/sh\nexec sleep infinity\n', { mode: 0o755 });
     await writeFile(`${shared}/room`, '');
-    // One that fails again and again is tried again by itself.
+    // A service that keeps failing is retried automatically.
     for (const [{ steps }] of [missing, flaky]) {
       const again = steps.find(({ command }) => command.includes('enable'));
       if (again !== undefined) await night.type(again, 'n1');
     }
     await pushed;
-    // A wrong parameter is corrected where it stands.
+    // A wrong parameter is corrected in cluster.xml.
     const services = [...wrong, address('ip="10.77.0.80"')].join('\n');
     await night.write('n2', 'cluster.xml', night.xml({ version: 3, services }));
     await night.type(
@@ -72,7 +76,7 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
     await night.push({ version: 4 });
   });
 
-  test('a service can not be stopped', async () => {
+  test('a service cannot be stopped', async () => {
     const { night } = story;
     const { shared } = night.lab;
     const busy = `${shared}/busy`;
@@ -93,26 +97,31 @@ esac
     await night.shell('n1', 'picket disable busy');
     const [, there] = await night.both(/^service:busy failed: .*device is busy/);
     await night.shell('n1', `rm ${busy}.why`);
-    // Somebody's draft must not decide what is stopped.
-    const inForce = await readFile(`${night.lab.disk('n1')}/etc/cluster.xml`, 'utf8');
+    // An unfinished edit of cluster.xml must not affect what is stopped.
+    const active = await readFile(`${night.lab.disk('n1')}/etc/cluster.xml`, 'utf8');
     await night.write('n1', 'cluster.xml', '<cluster');
-    await night.type({ command: /\(there: ([^)]*)\)/.exec(there.text)?.[1]?.split(' ') ?? ['false'] }, 'n1');
-    await night.write('n1', 'cluster.xml', inForce);
+    await night.type(
+      { command: /\(run ([^)]*) there\)/.exec(there.text)?.[1]?.split(' ') ?? ['false'] },
+      'n1',
+    );
+    await night.write('n1', 'cluster.xml', active);
     for (const step of there.steps) await night.type(step, 'n2');
     await night.well();
     await night.push({ version: 6 });
   });
 
-  test('a service needs one that somebody has disabled', async () => {
+  test('a service depends on one that an operator has disabled', async () => {
     const { night } = story;
     const shop = `<service name="shop" depend="service:base"><process name="shop" command="exec sleep infinity"/></service>`;
     await night.push({ version: 7, services: shop });
     await night.well();
-    // As somebody types it at night.
+    // A tired operator makes a typo.
     const typo = await night.shell('n1', 'picket disable bse');
     expect(typo.stderr).toContain('did you mean service:base?');
     await night.shell('n1', 'picket disable base');
-    const [, there] = await night.both(/^service:shop waits for service:base, on which it depends: disabled/);
+    const [, there] = await night.both(
+      /^service:shop cannot start because it depends on service:base \(disabled/,
+    );
     await night.type(there.steps[0], 'n2');
     await night.well();
     await night.push({ version: 8 });
@@ -122,7 +131,7 @@ esac
     const { night } = story;
     const before = Date.now();
     await night.shell('n1', 'picket freeze base');
-    const [, there] = await night.both(/^service:base is frozen by \S+: /);
+    const [, there] = await night.both(/^service:base is frozen by \S+; /);
     expect(there.since).toBeGreaterThanOrEqual(before);
     await night.type(there.steps[0], 'n2');
     await Promise.all([night.silent('n1', /is frozen/), night.silent('n2', /is frozen/)]);
@@ -131,26 +140,28 @@ esac
   test('a clock is an hour ahead', async () => {
     const { night } = story;
     await night.shell('n2', 'echo 3600000 >/run/clock');
-    const [here] = await night.both(/^the clock of n[12] is 60 min (ahead of|behind) that of n[12]/);
+    const [here] = await night.both(/^the clock of n[12] is 60 min (ahead of|behind) n[12]/);
     for (const step of here.steps) await night.type(step, 'n1');
     await Promise.all([night.silent('n1', /^the clock/), night.silent('n2', /^the clock/)]);
   });
 
-  test('a daemon stood still, for less than deadtime', async () => {
+  test('a daemon stalled for less than deadtime', async () => {
     const { night } = story;
     await night.shell('n2', 'pid=$(cat /run/picketd.pid); kill -STOP $pid; sleep 2; kill -CONT $pid');
-    const [here] = await night.both(/^n2 stood still for \d\.\d s/);
+    const [here] = await night.both(/^n2 stalled and has recovered: .* unresponsive for \d\.\d s/);
     expect(await night.type(here.steps[0], 'n1')).toMatch(/deadtime/);
     const { stdout } = await night.shell('n1', 'picket events');
-    expect(stdout).not.toContain('pass one way only');
+    expect(stdout).not.toContain('one-way link failure');
   });
 
-  test('one node has another cluster.xml of the same version', async () => {
+  test('one node has a different cluster.xml with the same version', async () => {
     const { night } = story;
     const { configVersion: version } = await night.status('n2');
     await night.write('n2', 'cluster.xml', night.xml({ version, services: '<service name="other"/>' }));
     await night.shell('n2', 'picket restart-daemon');
-    const [here] = await night.both(/^\/run\/etc\/cluster\.xml on n2 \(\w+\) differs from version /);
+    const [here] = await night.both(
+      /^\/run\/etc\/cluster\.xml on n2 \(\w+\) differs from the active version /,
+    );
     for (const one of here.steps.slice(0, 2)) await night.type(one, 'n1');
     await Promise.all([night.silent('n1', /differs from/), night.silent('n2', /differs from/)]);
   });
@@ -158,28 +169,31 @@ esac
   test('a disk is full', async () => {
     const { night } = story;
     const log = `${night.lab.disk('n2')}/shop.log`;
-    // What Picket gives up for a while is used up as well.
+    // The loop also consumes the reserve that Picket releases.
     const fill = night.shell('n2', `until [ -e /run/told ]; do cat /dev/zero >>${log}; sleep 0.2; done`);
     const change = night.shell('n1', 'picket freeze base');
-    const told = await night.both(/n2 can't store .*no space left on device/);
+    const reports = await night.both(/n2 cannot (store|write) .*no space left on device/);
     await night.shell('n2', 'touch /run/told');
     await fill;
     await night.shell('n2', `rm ${log}`);
-    for (const { steps } of told) expect(await night.type(steps[0], 'n1')).toContain('8.0M');
+    for (const { steps } of reports) expect(await night.type(steps[0], 'n1')).toContain('8.0M');
     await change;
     await night.shell('n1', 'picket thaw base');
-    await Promise.all([night.silent('n1', /can't store/), night.silent('n2', /can't store/)]);
+    await Promise.all([
+      night.silent('n1', /cannot (store|write the cluster state)/),
+      night.silent('n2', /cannot (store|write the cluster state)/),
+    ]);
   });
 
   test('a node was left in standby after some work', async () => {
     const { night } = story;
     await night.shell('n1', 'picket standby n2');
-    const [, there] = await night.both(/^n2 is in standby by \S+/);
+    const [, there] = await night.both(/^n2 was put in standby by \S+/);
     await night.type(there.steps[0], 'n2');
     await Promise.all([night.silent('n1', /in standby/), night.silent('n2', /in standby/)]);
   });
 
-  test('somebody locked the cluster and forgot it', async () => {
+  test('an operator locked the cluster and forgot it', async () => {
     const { night } = story;
     await night.shell('n1', 'picket lock');
     const [, there] = await night.both(/^the cluster is locked by \S+/);

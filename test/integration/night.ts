@@ -1,6 +1,6 @@
 /**
- * Two hosts as somebody finds them at night: what Picket tells on each of them, and the commands that it proposes, typed as they
- * stand there. Each host has an /etc/picket of its own (at /run/etc), with a key file and a cluster.xml.
+ * Two hosts as an on-call operator finds them: what Picket reports on each, and the commands that it suggests, run
+ * verbatim. Each host has its own /etc/picket (at /run/etc) with a key file and a cluster.xml.
  */
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
@@ -25,21 +25,21 @@ import {
 import type { RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
-/** Of the hosts. */
+/** The path on the hosts. */
 const ETC = '/run/etc';
 
-/** One thing that status says, and the commands that it proposes for it. */
+/** One problem that status reports, and the commands that it suggests. */
 export interface Told {
   readonly text: string;
-  /** The part of the text that says what is wrong. */
+  /** The part of the text that describes the fault. */
   readonly cause: string;
-  /** Wall-clock ms; undefined where it does not say. */
+  /** Wall-clock ms; undefined if status gives no time. */
   readonly since?: number;
   readonly steps: readonly Step[];
 }
 
-/** Somebody who looks at a node in another way than by status. Resolves with what they miss of what status tells. */
-export type Onlooker = (lab: Lab, node: string, told: Told) => Promise<readonly string[]>;
+/** Checks another view of a node, such as its web page. Resolves with what that view lacks compared to status. */
+export type Onlooker = (lab: Lab, node: string, problemsOf: Told) => Promise<readonly string[]>;
 
 interface File {
   readonly version: number;
@@ -54,18 +54,18 @@ interface Night {
   xml(file: File): string;
   /** Writes a file of that host's /etc/picket. */
   write(node: string, name: 'cluster.xml' | 'authkey', text: string): Promise<void>;
-  /** Writes cluster.xml on n1 and puts it in force by `picket config push`. */
+  /** Writes cluster.xml on n1 and applies it with `picket config push`. */
   push(file: File): Promise<RunResult>;
   status(node: string): Promise<StatusDocument>;
-  /** Resolves with what that node tells as soon as something fits that also says since when, and proposes a command. */
+  /** Resolves as soon as the node reports a matching problem with a start time and a suggested command. */
   tells(node: string, pattern: RegExp, within?: number): Promise<Told>;
   /** The same on both nodes. */
   both(pattern: RegExp): Promise<readonly [Told, Told]>;
-  /** Resolves when nothing that the node tells fits. */
+  /** Resolves when the node no longer reports a matching problem. */
   silent(node: string, pattern: RegExp): Promise<void>;
-  /** Types the command on the node that it names, or on this one; rejects when it fails. */
+  /** Runs the command on the node that it names, or else on this one. Rejects if it fails. */
   type(step: Step | undefined, node: string): Promise<string>;
-  /** The same for any command. */
+  /** Runs any shell command. */
   shell(node: string, line: string): Promise<RunResult>;
   /** Resolves when both are members of one view and web and base run. */
   well(): Promise<void>;
@@ -78,7 +78,7 @@ export PATH=${bin}:$PATH PICKET_TEST_CLOCK=/run/clock
 ${before}
 ${supervised(`NODE_OPTIONS=--import=${ROOT}/test/lab/clock.mjs ${command}`)}`;
 
-/** The commands of a host that Picket proposes, besides its own: there is neither systemd nor sshd on these. */
+/** Stand-ins for the commands that Picket suggests, because these hosts have neither systemd nor sshd. */
 const programs = (lab: Lab): Readonly<Record<string, string>> => ({
   picket: `exec ${PICKET_HOME}/bin/picket "$@"`,
   systemctl: `case "$*" in
@@ -99,11 +99,11 @@ const service = (name: string, domain: string): string =>
   `<service name="${name}" domain="${domain}"><process name="${name}" command="exec sleep infinity"/></service>`;
 
 interface NightOptions {
-  /** Daemons keep their state on a disk of that size, which a power cut empties; for hosts that stay on. */
+  /** The size of a tmpfs for the daemons' state. A power cut empties it, so use it only if the hosts stay on. */
   readonly disk?: string;
-  /** Well above what a loaded machine makes a healthy node wait. */
+  /** Must be well above the delays that a loaded machine causes. */
   readonly deadtime?: string;
-  /** Nothing counts as told before they have seen it, too. */
+  /** A problem is treated as reported only when this check also finds it. */
   readonly onlooker?: Onlooker | undefined;
 }
 
@@ -160,9 +160,9 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
       let last: readonly Told[] = [];
       let missed: readonly string[] = [];
       return until(
-        `${node} tells ${pattern}`,
+        `${node} reports ${pattern}`,
         async () => {
-          last = told(await status(node).catch(() => undefined));
+          last = problemsOf(await status(node).catch(() => undefined));
           const found = last.find(
             ({ text, since = 0, steps }) => pattern.test(text) && since > 0 && steps.length > 0,
           );
@@ -179,11 +179,12 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
     },
     async silent(node, pattern) {
       await until(
-        `${node} no longer tells ${pattern}`,
-        async () => (told(await status(node)).some(({ text }) => pattern.test(text)) ? undefined : true),
+        `${node} no longer reports ${pattern}`,
+        async () =>
+          problemsOf(await status(node)).some(({ text }) => pattern.test(text)) ? undefined : true,
         30_000,
         async () =>
-          told(await status(node))
+          problemsOf(await status(node))
             .map(shown)
             .join('\n'),
         100,
@@ -191,7 +192,7 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
     },
     async type(step, node) {
       if (step === undefined) throw new Error('no command is proposed');
-      // At a terminal it asks first; here there is none.
+      // There is no terminal for the confirmation prompt.
       const yes = step.command.includes('confirm-down') ? ' --yes' : '';
       const { code, stdout, stderr } = await shell(step.on ?? node, commandLine(step) + yes);
       if (code !== 0) throw new Error(`${commandLine(step)}: exit code ${code}\n${stdout}${stderr}`);
@@ -199,7 +200,7 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
     },
     shell,
     async well() {
-      const look = async (): Promise<true | undefined> => {
+      const check = async (): Promise<true | undefined> => {
         const all = await Promise.all(lab.nodes.map((node) => status(node).catch(() => undefined)));
         const agreed = all.every(
           (one) =>
@@ -213,18 +214,18 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
       const seen = async (): Promise<string> =>
         (await Promise.all(lab.nodes.map(async (node) => `${node}:\n${await show(node)}`))).join('\n');
       const show = async (node: string): Promise<string> =>
-        told(await status(node).catch(() => undefined))
+        problemsOf(await status(node).catch(() => undefined))
           .map(shown)
           .join('\n');
-      await until('all is well', look, 60_000, seen, 100);
+      await until('a healthy cluster', check, 60_000, seen, 100);
     },
     logs: () => lastOutput(lab),
   };
   return night;
 }
 
-/** All that a status document says besides what goes well. */
-function told(document: StatusDocument | undefined): readonly Told[] {
+/** Everything in a status document that can describe a problem. */
+function problemsOf(document: StatusDocument | undefined): readonly Told[] {
   if (document === undefined) return [];
   const { waits, warnings, advice = [], services, nodes } = document;
   return [
@@ -260,7 +261,7 @@ function shown({ text, steps }: Told): string {
   ].join('\n');
 }
 
-/** To be called once by a test file: its tests share the hosts, and each begins when all is well. */
+/** Call this once per test file. Its tests share the hosts, and each begins with a healthy cluster. */
 export function oneNight(options: NightOptions = {}): { readonly night: Night } {
   let night: Night | undefined;
   let missing: string | undefined;
@@ -283,7 +284,7 @@ export function oneNight(options: NightOptions = {}): { readonly night: Night } 
   });
   return {
     get night() {
-      if (night === undefined) throw new Error('there are hosts within a test only');
+      if (night === undefined) throw new Error('the hosts exist only within a test');
       return night;
     },
   };

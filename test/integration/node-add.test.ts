@@ -1,4 +1,4 @@
-/** `picket node add` and `remove` on hosts with systemd: a cluster grows and shrinks, and its services go on meanwhile. */
+/** `picket node add` and `remove` on hosts with systemd. Services keep running while the cluster grows and shrinks. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { PASSWORD } from '#test/lab/picket.ts';
@@ -39,34 +39,33 @@ async function work(): Promise<readonly [owner: string, pid: string | undefined]
   return [owner, (await hosts.unit(owner, 'work', 'MainPID'))['MainPID']];
 }
 
-test.skipIf(missing)(
-  'a third host becomes a node with one command, and nothing that runs is touched',
-  async () => {
-    const { lab } = hosts;
-    const before = await work();
-    const said = await run(
-      'n1',
-      `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`,
-    );
-    expect(said).toMatch(/^\+ +<clusternode name="n3" nodeid="3">$/m);
-    expect(said).toContain('n3 is a member');
-    for (const node of lab.nodes) {
-      const { view, configVersion } = await hosts.statusWhen(
-        node,
-        'a view of three',
-        (status) => status.view?.members.length === 3,
-      );
-      expect([view?.members, configVersion]).toEqual([['n1', 'n2', 'n3'], 3]);
-    }
-    expect(await work()).toEqual(before);
-    for (const node of lab.nodes) expect(await lab.orders(node)).toEqual([]);
-  },
-);
-
-test.skipIf(missing)('a node leaves for good, and the others go on without it', async () => {
+test.skipIf(missing)('one command adds a third host without affecting running services', async () => {
   const { lab } = hosts;
-  await expect(run('n1', 'picket node remove n9 --yes')).rejects.toThrow('the nodes are n1, n2 and n3');
-  expect(await run('n1', 'picket node remove n2 --yes')).toContain('n2 has left');
+  const before = await work();
+  const output = await run(
+    'n1',
+    `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`,
+  );
+  expect(output).toMatch(/^\+ +<clusternode name="n3" nodeid="3">$/m);
+  expect(output).toContain('n3 joined the cluster');
+  for (const node of lab.nodes) {
+    const { view, configVersion } = await hosts.statusWhen(
+      node,
+      'a view of three',
+      (status) => status.view?.members.length === 3,
+    );
+    expect([view?.members, configVersion]).toEqual([['n1', 'n2', 'n3'], 3]);
+  }
+  expect(await work()).toEqual(before);
+  for (const node of lab.nodes) expect(await lab.orders(node)).toEqual([]);
+});
+
+test.skipIf(missing)('a node is removed, and the other nodes continue without it', async () => {
+  const { lab } = hosts;
+  await expect(run('n1', 'picket node remove n9 --yes')).rejects.toThrow(
+    'The cluster nodes are n1, n2 and n3',
+  );
+  expect(await run('n1', 'picket node remove n2 --yes')).toContain('n2 left the cluster');
   const { nodes, services } = await hosts.statusWhen(
     'n3',
     'two nodes',

@@ -1,6 +1,6 @@
 /**
- * The released version and the one under test in one cluster: they fail over to each other, and each host is updated while its
- * services run.
+ * The released version and the version under test in one cluster. They fail over to each other, and each host is upgraded
+ * while its services run.
  */
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ beforeAll(() => installReleased(RELEASED));
 
 const homeOf = (lab: Lab, node: string): string => `${lab.shared}/picket-${node}`;
 
-/** Replaces what the node has under /usr/lib/picket, as a package's update does. */
+/** Replaces the node's /usr/lib/picket, as a package upgrade does. */
 async function put(lab: Lab, node: string, installation: string): Promise<void> {
   await symlink(installation, `${homeOf(lab, node)}.new`);
   await rename(`${homeOf(lab, node)}.new`, homeOf(lab, node));
@@ -29,7 +29,7 @@ const story = tellStory(2, DEADTIME_MS, async (lab, node) => {
   return homeOf(lab, node);
 });
 
-/** Updates one host under its running services, as docs/install.md says. */
+/** Upgrades one host while its services run, as described in docs/install.md. */
 async function update(node: string): Promise<void> {
   const { members } = story;
   await story.undisturbed(async () => {
@@ -41,7 +41,7 @@ async function update(node: string): Promise<void> {
   });
 }
 
-/** Each host dies once; the other one takes its services over. */
+/** Each host dies once, and its peer takes over its services. */
 async function failOverBothWays(): Promise<void> {
   const { members } = story;
   for (const node of members.nodes) {
@@ -61,12 +61,12 @@ async function failOverBothWays(): Promise<void> {
   }
 }
 
-test('a host is updated while its services run, and works with one that is not', async () => {
+test('a host is upgraded while its services run, and works with a peer that is not', async () => {
   await update('n1');
   await failOverBothWays();
 });
 
-test('the other host follows, and both fail over as before', async () => {
+test('the second host is upgraded, and both fail over as before', async () => {
   await update('n2');
   await failOverBothWays();
 });

@@ -1,6 +1,6 @@
 /**
- * What `picket simulate --all` foretells for two hosts, and what real daemons on them do then: who is fenced, what starts where, what
- * waits for a person. `npm run test:lab` compares ten failures, `npm test` the three that differ most.
+ * Compares the predictions of `picket simulate --all` with two real daemons: which node is fenced, where services start, and
+ * what needs an operator. `npm run test:lab` compares ten failures, and `npm test` the three that differ most.
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
@@ -13,9 +13,9 @@ import { thorough } from '#test/thorough.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 interface Row {
-  /** As `--all` has them. */
+  /** The events as `--all` lists them. */
   readonly events: readonly string[];
-  /** Makes the same happen to the hosts. */
+  /** Causes the same failure on the hosts. */
   readonly happen: (hosts: Hosts) => Promise<unknown>;
   readonly quick?: true;
 }
@@ -67,13 +67,13 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-/** Events of a story that have to come in reality, too. */
+/** Simulated events that must also occur on the real hosts. */
 const COMPARED = /^(node\.(fenced|joined)|service\.started|fence\.failed|link\.down)$/;
 
 const story = freshHosts();
 
 test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
-  'it comes as foretold: $events',
+  'the real outcome matches the simulation: $events',
   { timeout: 180_000 },
   async ({ events, happen }) => {
     const { hosts } = story;
@@ -86,20 +86,20 @@ test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
     expect(failuresOf(loadSimulatedConfig(question), placed).map((failure) => failure.events)).toContainEqual(
       events,
     );
-    const foretold = await whatIf({ ...question, today, bootTime: '1s' }, events);
-    expect(foretold.notes).toEqual([]);
+    const predicted = await whatIf({ ...question, today, bootTime: '1s' }, events);
+    expect(predicted.notes).toEqual([]);
 
     const since = Date.now();
     await happen(hosts);
     const witness = events.some((text) => text.startsWith('n1 ')) ? 'n2' : 'n1';
-    // A node says nothing of the way to itself.
-    const lines = foretold.story.filter(
+    // A node reports no link events about itself.
+    const lines = predicted.story.filter(
       ({ name, node }) => COMPARED.test(name) && !(name === 'link.down' && node === witness),
     );
     for (const line of lines) {
       const isSame = ({ at, name, node, service }: ClusterEvent): boolean =>
         at >= since && name === line.name && node === line.node && service === line.service;
-      await followed[witness].wait(`as foretold: ${line.text}`, isSame, 60_000);
+      await followed[witness].wait(`the predicted event: ${line.text}`, isSame, 60_000);
     }
     expect(
       await outcome(
@@ -107,7 +107,7 @@ test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
         witness,
         followed[witness].seen.filter(({ at }) => at >= since),
       ),
-    ).toEqual(expected(foretold));
+    ).toEqual(expected(predicted));
   },
 );
 

@@ -1,10 +1,10 @@
-/** The switch drops what is longer than 1,400 bytes, and the hosts know nothing of it: heartbeats pass, long segments don't. */
+/** The switch silently drops packets over 1,400 bytes, so heartbeats pass but long segments do not. */
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const story = freshHosts();
 
-test('the cause is named, a daemon can start again, and nobody is shot', { timeout: 180_000 }, async () => {
+test('the cause is reported, a daemon can restart, and no node is fenced', { timeout: 180_000 }, async () => {
   const { hosts } = story;
   const { lab } = hosts;
   const { n1 } = await bootBoth(hosts);
@@ -12,14 +12,14 @@ test('the cause is named, a daemon can start again, and nobody is shot', { timeo
     { from: 'n1', to: 'n2', longerThan: 1_400 },
     { from: 'n2', to: 'n1', longerThan: 1_400 },
   ]);
-  const named = /link lan0: nothing longer than 1400 bytes gets through between n1 and n2 \(MTU\?\)/;
+  const named = /link lan0: packets longer than 1400 bytes are lost between n1 and n2 \(check the MTU\)/;
   await hosts.says('n1', named);
   expect((await hosts.picket('n2', 'restart-daemon')).code).toBe(0);
-  // The answer comes before the daemon ends: both may still be in the old view.
+  // The command returns before the daemon exits, so both nodes may still be in the old view.
   await n1.wait('a new view of both', ({ message }) => /^view [2-9]: n1, n2;/.test(message));
   const moved = await hosts.picket('n1', 'relocate', 'web', 'n1');
   expect(moved.code, moved.stdout + moved.stderr).toBe(0);
-  expect((await hosts.picket('n1', 'status', '--timing')).stdout).toMatch(/nothing longer than 1400 bytes/);
+  expect((await hosts.picket('n1', 'status', '--timing')).stdout).toMatch(/packets longer than 1400 bytes/);
   expect([...(await lab.orders('n1')), ...(await lab.orders('n2'))]).toEqual([]);
   expect(n1.seen.filter(({ name }) => name === 'node.lost')).toEqual([]);
   await hosts.witnessedOn('n1', 'web');

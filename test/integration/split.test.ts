@@ -5,7 +5,7 @@ import { bootBoth, freshHosts, type Hosts, startedOn } from './hosts.ts';
 
 const story = freshHosts();
 
-/** Which nodes run, once the first of them is gone. */
+/** Waits until one node is down, and returns the nodes that are still running. */
 async function survivors(hosts: Hosts): Promise<readonly string[]> {
   const living = async (): Promise<readonly string[]> => {
     const alive = await Promise.all(hosts.lab.nodes.map((node) => hosts.lab.alive(node)));
@@ -21,7 +21,7 @@ async function survivors(hosts: Hosts): Promise<readonly string[]> {
   );
 }
 
-test('both can shoot: the node with the weightier services survives and keeps them', {
+test('both can fence: the node with the higher fencing priority survives and keeps its services', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;
@@ -36,7 +36,7 @@ test('both can shoot: the node with the weightier services survives and keeps th
   expect(await hosts.witnessed('web')).toEqual(['n2']);
   expect(await hosts.witnessed('base')).toEqual(['n1', 'n2']);
 
-  // The cable is plugged in again, the loser boots: it joins and starts nothing of its own accord.
+  // After the cable is plugged in again, the loser boots and rejoins without starting anything.
   await hosts.lab.heal('n1');
   await hosts.lab.setBootDelay('n1', 0);
   await hosts.boot('n1');
@@ -45,7 +45,7 @@ test('both can shoot: the node with the weightier services survives and keeps th
   expect(await hosts.witnessed('web')).toEqual(['n2']);
 });
 
-test('a node cut off from everything is shot by the other, which takes its services', {
+test('a fully isolated node is fenced by its peer, which takes over its services', {
   timeout: 150_000,
 }, async () => {
   const { hosts } = story;

@@ -53,9 +53,9 @@ async function expectCritical(service: string): Promise<void> {
   for (const node of hosts.lab.nodes) {
     await inState(service, 'error', undefined, node);
     expect(await output(node, 'picket status --check')).toMatch(/^PICKET CRITICAL: .*\nexit code 2$/);
-    expect(await output(node, `picket why ${service}`)).toContain('active on n1 and n2');
+    expect(await output(node, `picket why ${service}`)).toContain('running on both n1 and n2');
   }
-  expect(await output('n2', 'picket doctor')).toContain(`service:${service} is in error`);
+  expect(await output('n2', 'picket doctor')).toContain(`service:${service} is in the error state`);
 }
 
 describe.skipIf(missing)('a managed unit', () => {
@@ -145,7 +145,9 @@ describe.skipIf(missing)('a managed unit', () => {
 
   test('is reported as a second copy when it is forced to start on the passive node', async () => {
     await forceStart('n2', 'shop');
-    expect(await output('n1', 'picket doctor')).toMatch(/service:shop is (also active on n2|in error)/);
+    expect(await output('n1', 'picket doctor')).toMatch(
+      /service:shop is (also active on n2|in the error state)/,
+    );
     await expectCritical('shop');
   });
 

@@ -1,6 +1,6 @@
 /**
- * From two bare hosts with Picket's programs to a guest and a web server that survive the death of their host, as an administrator
- * types it: nothing but commands, and few of them.
+ * The first steps of an administrator: a few commands turn two fresh hosts into a cluster whose guest and web server survive
+ * a host failure.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -14,13 +14,13 @@ import { createSystemdHosts, type SystemdHosts, systemdMissing } from '#test/lab
 const missing = (await systemdMissing()) ?? (await libvirtMissing());
 const packages = missing === undefined ? await obtainLibvirtUnits().catch(() => undefined) : undefined;
 
-/** Of the web server, which listens on it alone. */
+/** The only address on which the web server listens. */
 const ADDRESS = '10.77.0.80';
 const SERVER = `[Service]\nExecStart=/usr/bin/python3 -m http.server --bind ${ADDRESS} 80\nWorkingDirectory=/etc\n[Install]\nWantedBy=multi-user.target\n`;
 
 let hosts: SystemdHosts;
 let guest: Guest;
-/** Each line that an administrator has typed, with the host. */
+/** The commands that the administrator has typed, each with its host. */
 const typed: string[] = [];
 
 const run = (node: string, line: string): Promise<string> =>
@@ -38,7 +38,7 @@ beforeAll(async () => {
   });
   await installLibvirtUnits(hosts, packages);
   await openSsh(hosts);
-  // As a package of a web server leaves it.
+  // A web server package leaves its unit enabled.
   for (const node of hosts.lab.nodes) {
     await hosts.write(node, '/etc/systemd/system/nginx.service', SERVER);
     await hosts.shell(
@@ -46,10 +46,10 @@ beforeAll(async () => {
       'systemctl daemon-reload; systemctl enable nginx; systemctl disable libvirt-guests',
     );
   }
-  // Else the other host is given its definition, which takes up to half a minute.
+  // Otherwise the definition is copied to the peer, which takes up to half a minute.
   for (const node of hosts.lab.nodes) await guest.define(node);
   await hosts.shell('n1', 'virsh start web0');
-  // As a password manager gives it.
+  // The trailing newline imitates a password manager.
   await hosts.write('n1', '/root/bmc', `${PASSWORD}\n`, 0o600);
 });
 afterEach(async ({ task }) => {
@@ -58,42 +58,42 @@ afterEach(async ({ task }) => {
 afterAll(async () => hosts?.lab.destroy());
 
 test.skipIf(packages === undefined)(
-  'picket init makes a cluster, and tries how each host would be fenced',
+  'picket init creates a cluster and tests the fence device of each host',
   async () => {
     const { lab } = hosts;
     const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
-    const said = await type(
+    const output = await type(
       'n1',
       `picket init --node ${lab.address('n2', 'lan0')} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --yes`,
     );
-    expect(said).toMatch(/^n2: written .*cluster\.xml; picket check finds no problems$/m);
-    expect(said).toMatch(/^bmc\/bmc-n1 +n2 +ok .*reads on; may switch power/m);
-    expect(said).toMatch(/^bmc\/bmc-n2 +n1 +ok .*reads on; may switch power/m);
-    expect(said).toMatch(/^ +picket guest add web0 /m);
-    expect(said).not.toContain(PASSWORD);
-    const look = 'cd /etc/picket; stat -c "%a %U %n" *; sha256sum *';
-    const files = await hosts.shell('n1', look);
+    expect(output).toMatch(/^n2: wrote .*cluster\.xml; picket check found no problems$/m);
+    expect(output).toMatch(/^bmc\/bmc-n1 +n2 +ok .*reports on; power control allowed/m);
+    expect(output).toMatch(/^bmc\/bmc-n2 +n1 +ok .*reports on; power control allowed/m);
+    expect(output).toMatch(/^ +picket guest add web0 /m);
+    expect(output).not.toContain(PASSWORD);
+    const listing = 'cd /etc/picket; stat -c "%a %U %n" *; sha256sum *';
+    const files = await hosts.shell('n1', listing);
     expect(files).toMatch(/^600 root authkey\n600 root cluster\.xml\n/);
-    expect(await hosts.shell('n2', look)).toBe(files);
+    expect(await hosts.shell('n2', listing)).toBe(files);
   },
 );
 
 test.skipIf(packages === undefined)(
-  'a second time it changes nothing, and gives back what a host has lost',
+  'a second run changes nothing, and restores files that a host has lost',
   async () => {
     await hosts.shell('n2', 'rm /etc/picket/cluster.xml');
-    const look = 'cd /etc/picket; stat -c "%Y %i" authkey cluster.xml';
-    const before = await hosts.shell('n1', look);
-    const said = await run('n1', 'picket init');
-    expect(said).toContain('n1: all files are there');
-    expect(said).toContain('n2: written /etc/picket/cluster.xml');
-    expect(await hosts.shell('n1', look)).toBe(before);
-    // The other host joins from its side, too.
+    const listing = 'cd /etc/picket; stat -c "%Y %i" authkey cluster.xml';
+    const before = await hosts.shell('n1', listing);
+    const output = await run('n1', 'picket init');
+    expect(output).toContain('n1: all files are already present');
+    expect(output).toContain('n2: wrote /etc/picket/cluster.xml');
+    expect(await hosts.shell('n1', listing)).toBe(before);
+    // The second host can also join on its own initiative.
     await hosts.shell('n2', 'rm -r /etc/picket');
     expect(await run('n2', `picket init --node ${hosts.lab.address('n1', 'lan0')} --start`)).toContain(
-      'n1 has a /etc/picket/cluster.xml already: this host gets the same',
+      'n1 already has /etc/picket/cluster.xml, which will be copied to this host',
     );
-    // The cluster that it has started knows that the fence devices were tried.
+    // The new cluster has a record of the fence test.
     const { nodes } = await hosts.status('n2');
     expect(nodes.map(({ fencing }) => fencing?.proven?.by)).toEqual(['test', 'test']);
   },
@@ -107,12 +107,12 @@ const bothOn =
     );
 
 test.skipIf(packages === undefined)(
-  'a guest and a web server survive their host, after ten commands at most',
+  'a guest and a web server survive a host failure after at most ten commands',
   async () => {
     const { lab } = hosts;
     for (const node of lab.nodes) await type(node, 'systemctl enable --now picket');
     await hosts.statusWhen('n1', 'a view of both', ({ view }) => view?.members.length === 2);
-    // No other host has anything to do yet, so it starts on the first one.
+    // Both hosts are idle, so the service starts on the first one.
     await type('n1', `picket service add web shop --address ${ADDRESS}/24 --yes`);
     await type('n1', 'picket guest add web0 --set migrate_transport=tcp --yes');
     await hosts.statusWhen('n2', 'both on n1', bothOn('n1'));

@@ -1,4 +1,4 @@
-/** The judge of the witnesses' log can tell right from wrong. */
+/** The checks of the witnesses' log detect services that ran twice. */
 import { expect, test } from 'vitest';
 import { overlaps, readRuns, runningNow } from './witnessed.ts';
 
@@ -22,7 +22,7 @@ test('a service that moves from node to node has runs that follow each other', (
   expect(runningNow(runs, 2_000)).toEqual(new Map());
 });
 
-test('a service on two nodes at once is found, also when one of them hardly lived', () => {
+test('detects a service on two nodes simultaneously, even if one copy was short-lived', () => {
   const log = line('web n1 7', 'start', 100) + line('web n1 7', 'tick', 150) + line('web n2 9', 'start', 140);
   expect(overlaps(readRuns(log))).toEqual([
     'web ran twice: on n1 (pid 7, 100 to 150) and on n2 (pid 9, 140 to 140)',
@@ -38,7 +38,7 @@ test('a long run overlaps with a later one, whatever lies between them', () => {
   expect(overlaps(readRuns(log))).toHaveLength(1);
 });
 
-test('two runs on one node at once are one too many as well; a reused process id is another run', () => {
+test('two simultaneous runs on one node also overlap, and a reused PID is a new run', () => {
   const twice =
     line('web n1 7', 'start', 100) + line('web n1 8', 'start', 110) + line('web n1 7', 'tick', 120);
   expect(overlaps(readRuns(twice))).toHaveLength(1);
@@ -48,7 +48,7 @@ test('two runs on one node at once are one too many as well; a reused process id
   expect(overlaps(readRuns(again))).toEqual([]);
 });
 
-test('a torn line is no proof of anything', () => {
+test('a torn line is an error', () => {
   expect(() => readRuns('web n1 7 tick 100\n')).toThrow('no start before');
   expect(() => readRuns('web n1 7 sta\nweb n1 7 tick 100\n')).toThrow("not a witness's line");
 });

@@ -1,6 +1,6 @@
 /**
- * Reads the log that the witnesses of all nodes append to, and judges it: did a service ever run twice at once, and where
- * does it run now? Nothing of Picket's own word goes into this.
+ * Reads the log that the witnesses on all nodes append to, to determine where each service runs and whether one ever ran
+ * twice. It does not rely on anything that Picket reports.
  */
 
 /** One run of a service: from its first line to its last. */
@@ -11,16 +11,16 @@ export interface Run {
   /** ms of CLOCK_MONOTONIC. */
   readonly from: number;
   readonly to: number;
-  /** It was told to stop, and did. */
+  /** The process exited on request. */
   readonly ended: boolean;
 }
 
-/** As the witnesses' clock: ms of CLOCK_MONOTONIC. */
+/** The witnesses' clock: CLOCK_MONOTONIC in ms. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000n) / 1_000;
 }
 
-/** All runs, oldest first. A last line that is still being written is left out; any other strange line throws. */
+/** All runs, oldest first. An incomplete last line is ignored, and any other malformed line throws. */
 export function readRuns(log: string): readonly Run[] {
   const runs: Run[] = [];
   const open = new Map<string, number>();
@@ -43,7 +43,7 @@ export function readRuns(log: string): readonly Run[] {
   return runs.toSorted((a, b) => a.from - b.from);
 }
 
-/** Every pair of runs of one service that overlap in time, in words; none is what S1 demands. */
+/** Describes every pair of overlapping runs of one service. Invariant S1 requires that there are none. */
 export function overlaps(runs: readonly Run[]): readonly string[] {
   const found: string[] = [];
   for (const [index, first] of runs.entries()) {
@@ -58,7 +58,7 @@ export function overlaps(runs: readonly Run[]): readonly string[] {
   return found;
 }
 
-/** A witness that has said nothing for longer is not running, ms. It speaks every 20 ms; the machine may be busy. */
+/** A witness that is silent for longer is not running. It logs every 20 ms, but the machine may be busy. */
 const SILENCE_MS = 1_000;
 
 /** Which service runs now, and where: SERVICE -> `NODE PID`. */

@@ -1,4 +1,4 @@
-/** The BMC's password in cluster.xml is wrong when it matters: nothing starts, everyone is told, and a corrected file mends it. */
+/** The BMC password in cluster.xml is wrong during a failover. The error is reported, and a corrected file fixes it. */
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
@@ -12,7 +12,7 @@ test('no failover until the password is corrected and reloaded', { timeout: 180_
   await hosts.lab.setBootDelay('n2', 'never');
   const killed = await hosts.lab.kill('n2');
 
-  // It fails, says so, and tries again.
+  // The fence fails, is reported, and is retried.
   const failures = () => n1.seen.filter((event) => event.name === 'fence.failed' && event.node === 'n2');
   await n1.wait('two failed rounds', () => failures().length >= 2, 60_000);
   const status = await hosts.status('n1');
@@ -26,9 +26,9 @@ test('no failover until the password is corrected and reloaded', { timeout: 180_
   expect(shown.stdout.toLowerCase()).toMatch(/fenc/);
   expect(await hosts.witnessed('web')).toEqual(['n2']);
 
-  // Nobody is told the password.
-  const said = (await hosts.logs()) + JSON.stringify(n1.seen) + JSON.stringify(status) + shown.stdout;
-  expect(said).not.toContain(WRONG);
+  // The password appears in no output.
+  const output = (await hosts.logs()) + JSON.stringify(n1.seen) + JSON.stringify(status) + shown.stdout;
+  expect(output).not.toContain(WRONG);
 
   await hosts.configure(2);
   const reloaded = await hosts.picket('n1', 'reload');
@@ -47,7 +47,7 @@ test('no failover until the password is corrected and reloaded', { timeout: 180_
   expect(await hosts.witnessed('web')).toEqual(['n2', 'n1']);
 });
 
-test('a node that is alone after a loss of power takes the correction up by a restart of its daemon', {
+test('a node that is alone after a power outage applies the correction when its daemon restarts', {
   timeout: 180_000,
 }, async () => {
   const { hosts } = story;
@@ -58,9 +58,9 @@ test('a node that is alone after a loss of power takes the correction up by a re
   await hosts.says('n1', /waiting for n2/);
   await hosts.configure(2);
 
-  // No version comes in force without a view; status says what helps.
+  // A new version cannot be applied without a view, so status suggests a restart.
   expect((await hosts.picket('n1', 'reload')).code).not.toBe(0);
-  await hosts.says('n1', /picket restart-daemon takes up/);
+  await hosts.says('n1', /passwords now, run: picket restart-daemon/);
   expect((await hosts.picket('n1', 'restart-daemon')).code).toBe(0);
   await hosts.witnessedOn('n2', 'web');
 });

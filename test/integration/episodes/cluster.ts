@@ -1,4 +1,4 @@
-/** The clusters of the episodes: real daemons on hosts of the lab, four services that write down who runs them, short timings. */
+/** The clusters for episodes: real daemons on lab hosts, short timings, and four services that log where they run. */
 import { chmod, cp, open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -24,26 +24,26 @@ export type ClusterKind = 'two' | 'ping' | 'three' | 'witness';
 
 export interface Cluster {
   readonly lab: Lab;
-  /** Without the host of the witness or the ping target. */
+  /** Excludes the host of the witness or the ping target. */
   readonly nodes: readonly string[];
   readonly services: readonly string[];
   status(node: string): Promise<StatusDocument>;
-  /** The command line on that node; rejects when the node is down. */
+  /** Runs `picket` on the node. Rejects if the node is down. */
   picket(node: string, ...words: readonly string[]): Promise<RunResult>;
-  /** A cluster.xml that says something else than the one in force, with that version. */
+  /** Writes a cluster.xml with this version that differs from the active one, and returns its path. */
   changedFile(version: number): Promise<string>;
   runs(): Promise<readonly Run[]>;
-  /** SERVICE -> `NODE PID`, as the services themselves say. */
+  /** SERVICE -> `NODE PID`, according to the log of the services. */
   running(): Promise<ReadonlyMap<string, string>>;
 }
 
 const SERVICES = ['s1', 's2', 's3', 's4'];
 const CLUSTER = 'episode';
 const PORT = 694;
-/** The host that is no node. */
+/** The host that is not a cluster node. */
 const THIRD = 'w';
 
-/** s1 and s2 go home as soon as they can, s3 and s4 stay where they are. */
+/** s1 and s2 fail back as soon as possible, and s3 and s4 do not. */
 function rm(lab: Lab, nodes: readonly string[], version: number): string {
   const domains = nodes.map((home, index) =>
     failoverDomain(`at-${home}`, [...nodes.slice(index), ...nodes.slice(0, index)]),
@@ -85,7 +85,7 @@ function clusterFile(lab: Lab, kind: ClusterKind, deadtime: number, version: num
   return xml;
 }
 
-/** Boots all hosts and resolves when all services run; `deadtime` in ms. Leaves nothing behind when it rejects. */
+/** Boots all hosts and resolves when all services run. `deadtime` is in ms. Cleans up on failure. */
 export async function bootCluster(kind: ClusterKind, deadtime: number): Promise<Cluster> {
   const nodes = kind === 'three' ? ['n1', 'n2', 'n3'] : ['n1', 'n2'];
   const third = kind === 'ping' || kind === 'witness' ? [THIRD] : [];
@@ -95,7 +95,7 @@ export async function bootCluster(kind: ClusterKind, deadtime: number): Promise<
     await Promise.all(lab.nodes.map((node) => lab.boot(node)));
     const cluster = assemble(lab, nodes, (version) => clusterFile(lab, kind, deadtime, version));
     await until(
-      'the beginning, with all nodes and services',
+      'all nodes and services to start',
       async () => {
         const all = await Promise.all(nodes.map((node) => cluster.status(node).catch(() => undefined)));
         const together = all.every((one) => one?.view?.members.length === nodes.length);
@@ -118,7 +118,7 @@ async function install(lab: Lab, kind: ClusterKind, deadtime: number): Promise<v
   await chmod(`${lab.shared}/witness.py`, 0o755);
   await writeFile(`${lab.shared}/witnessed.log`, '');
   for (const node of lab.nodes) {
-    // Each has its own, as a push writes it.
+    // Each node has its own file, because a push replaces it.
     const file = `${lab.disk(node)}/cluster.xml`;
     await writeFile(file, clusterFile(lab, kind, deadtime, 1));
     await lab.install(node, supervised(picketd(lab, node, undefined, file)));
@@ -153,10 +153,10 @@ function assemble(lab: Lab, nodes: readonly string[], fileOf: (version: number) 
 
 /** Enough for the last seconds. */
 const TAIL_BYTES = 32_768;
-/** A service speaks twenty times a second, unless others need the processors. */
+/** A service logs twenty times a second, unless the CPUs are busy. */
 const SILENCE_MS = 2_000;
 
-/** As runningNow of witnessed.ts, from the end of the log alone: many clusters are looked at several times a second. */
+/** Like runningNow in witnessed.ts, but reads only the end of the log, because many clusters are polled frequently. */
 async function runningIn(log: string): Promise<ReadonlyMap<string, string>> {
   const now = monotonicMs();
   await using file = await open(log);

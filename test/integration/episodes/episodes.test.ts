@@ -1,7 +1,7 @@
 /**
- * Random episodes with real daemons: cuts, dying hosts, bad BMCs, restarts and people, told by a seed. Then everything is mended,
- * and every service has to run, once. `PICKET_EPISODES=200 PICKET_SEED=1` says how many and from which seed on,
- * `PICKET_STORY='two 1000; 1.5 crash n1'` plays steps of one's own (story.ts, play.ts).
+ * Random episodes with real daemons: link cuts, host crashes, BMC faults, restarts and operator commands, generated from a
+ * seed. After all faults are repaired, every service must run exactly once. `PICKET_EPISODES=200 PICKET_SEED=1` sets the
+ * count and the first seed. `PICKET_STORY='two 1000; 1.5 crash n1'` runs the given steps (story.ts, play.ts).
  */
 import { spawn } from 'node:child_process';
 import { cp, mkdtemp, writeFile } from 'node:fs/promises';
@@ -19,7 +19,7 @@ import { createPlayer, type Player } from './play.ts';
 import { printStory, readStory, type Story, tellStory } from './story.ts';
 
 const missing = await labMissing();
-// The few of `npm test` are four kinds of clusters, and quick ones.
+// The default seeds of `npm test` give one quick episode for each kind of cluster.
 const { PICKET_EPISODES, PICKET_SEED = thorough ? '1' : '13', PICKET_STORY } = process.env;
 const count = Number(PICKET_EPISODES ?? (thorough ? 40 : 4));
 const stories: readonly (readonly [string, Story])[] =
@@ -28,10 +28,10 @@ const stories: readonly (readonly [string, Story])[] =
         `seed ${seed}`,
         tellStory(seed),
       ])
-    : [['the given story', readStory(PICKET_STORY)]];
+    : [['the given scenario', readStory(PICKET_STORY)]];
 
-/** After everything is mended. */
-const PATIENCE_MS = 60_000;
+/** The time allowed for recovery after all faults are repaired. */
+const RECOVERY_TIMEOUT_MS = 60_000;
 
 const pauses: { readonly from: number; readonly to: number }[] = [];
 beforeAll(() => {
@@ -68,43 +68,43 @@ async function evidenceOf({ lab, nodes, runs }: Cluster): Promise<Evidence> {
   }
   const ends = new Map<string, readonly number[]>();
   for (const node of nodes) {
-    const said = (await lab.output(node)).matchAll(/^supervisor: picketd ended with (\d+)$/gm);
+    const reports = (await lab.output(node)).matchAll(/^supervisor: picketd ended with (\d+)$/gm);
     ends.set(
       node,
-      [...said].map(([, code]) => Number(code)),
+      [...reports].map(([, code]) => Number(code)),
     );
   }
   return { runs: await runs(), power, shots, ends };
 }
 
-/** What the nodes say, and what is true, for a failure's message. */
+/** The status of each node and what actually runs, for failure messages. */
 async function knownOf(cluster: Cluster): Promise<string> {
   const all = await Promise.all(cluster.nodes.map((node) => cluster.status(node).catch(String)));
-  const said = all.map((one) =>
+  const reports = all.map((one) =>
     typeof one === 'string'
       ? one
       : JSON.stringify({ node: one.node, view: one.view, waits: one.waits, services: one.services }),
   );
-  return `\nrunning: ${JSON.stringify([...(await cluster.running())])}\n${said.join('\n')}`;
+  return `\nrunning: ${JSON.stringify([...(await cluster.running())])}\n${reports.join('\n')}`;
 }
 
-/** Resolves when every service has run for a while and nobody keeps any down. */
+/** Resolves when every service has been running for a while and no restriction remains. */
 async function allRun(cluster: Cluster, player: Player): Promise<void> {
   let since = Number.POSITIVE_INFINITY;
-  const look = async (): Promise<true | undefined> => {
+  const check = async (): Promise<true | undefined> => {
     const lifted = await player.lift();
     const all = (await cluster.running()).size === cluster.services.length;
     since = lifted && all ? Math.min(since, monotonicMs()) : Number.POSITIVE_INFINITY;
     return monotonicMs() - since > 1_500 ? true : undefined;
   };
-  await until('every service runs', look, PATIENCE_MS, () => knownOf(cluster), 300);
+  await until('every service runs', check, RECOVERY_TIMEOUT_MS, () => knownOf(cluster), 300);
 }
 
-/** Resolves when all nodes are members of one view, but for one that is kept out as two have fenced each other too often. */
+/** Resolves when all nodes are members of one view, or one is excluded because of `fence_loop_limit`. */
 async function allBack(cluster: Cluster): Promise<void> {
-  const look = async (): Promise<true | undefined> => {
+  const check = async (): Promise<true | undefined> => {
     const all = await Promise.all(cluster.nodes.map((node) => cluster.status(node).catch(() => undefined)));
-    const out = all.some((one) => JSON.stringify(one ?? '').includes('stays out'));
+    const out = all.some((one) => one?.conditions?.some(({ code }) => code.startsWith('fence.loop')));
     const [first] = all;
     const one = all.every(
       (status) =>
@@ -112,20 +112,20 @@ async function allBack(cluster: Cluster): Promise<void> {
     );
     return out || one ? true : undefined;
   };
-  await until('every node is a member', look, PATIENCE_MS, () => knownOf(cluster), 300);
+  await until('every node is a member', check, RECOVERY_TIMEOUT_MS, () => knownOf(cluster), 300);
 }
 
-/** Where the logs are, for people. */
+/** Saves the logs and returns their directory. */
 async function keep({ lab }: Cluster, player: Player): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-episode-'));
-  await writeFile(`${folder}/steps`, `${player.log.join('\n')}\n`);
-  await cp(lab.shared, `${folder}/shared`, { recursive: true });
+  const directory = await mkdtemp(join(tmpdir(), 'picket-episode-'));
+  await writeFile(`${directory}/steps`, `${player.log.join('\n')}\n`);
+  await cp(lab.shared, `${directory}/shared`, { recursive: true });
   for (const node of lab.nodes)
-    await cp(`${lab.folder}/nodes/${node}`, `${folder}/${node}`, { recursive: true });
-  return folder;
+    await cp(`${lab.folder}/nodes/${node}`, `${directory}/${node}`, { recursive: true });
+  return directory;
 }
 
-describe.concurrent('after an episode every service runs, once', () => {
+describe.concurrent('after an episode, every service runs exactly once', () => {
   test.for(stories)('%s', { timeout: 5 * 60_000 }, async ([name, story], { skip }) => {
     skip(missing !== undefined, missing);
     const born = monotonicMs();
@@ -135,15 +135,15 @@ describe.concurrent('after an episode every service runs, once', () => {
       const player = createPlayer(cluster);
       await player.play(story);
       const dead = await player.mend();
-      const mended = monotonicMs();
+      const repaired = monotonicMs();
       let [ran, back] = [0, 0];
       const late: string[] = [];
       try {
         await allRun(cluster, player);
-        ran = monotonicMs() - mended;
+        ran = monotonicMs() - repaired;
         if (dead !== undefined) await cluster.lab.boot(dead);
         await allBack(cluster);
-        back = monotonicMs() - mended;
+        back = monotonicMs() - repaired;
         await allRun(cluster, player);
       } catch (error) {
         late.push((error as Error).message);
@@ -154,18 +154,18 @@ describe.concurrent('after an episode every service runs, once', () => {
       const still = Math.max(0, ...pauses.filter(({ to }) => to > since).map(({ from, to }) => to - from));
       const [begun, first, whole] = [since - born, ran, back].map((ms) => (ms / 1_000).toFixed(1));
       console.log(
-        `${name} (${story.kind}): ${faults.length === 0 ? 'ok' : 'FAULT'}; ${begun} s to begin; after mending all services ran ` +
-          `in ${first} s, all nodes in ${whole} s; the machine stood still for ${still.toFixed(0)} ms at most` +
+        `${name} (${story.kind}): ${faults.length === 0 ? 'ok' : 'FAULT'}; ${begun} s to start; after the repair, all services ran ` +
+          `in ${first} s, all nodes in ${whole} s; the machine stalled for at most ${still.toFixed(0)} ms` +
           `${thorough ? `\n${[...faults, ...player.log].join('\n')}` : ''}`,
       );
       if (faults.length === 0 && PICKET_STORY === undefined) return;
-      const folder = await keep(cluster, player);
-      console.log(`logs: ${folder}`);
+      const directory = await keep(cluster, player);
+      console.log(`logs: ${directory}`);
       if (faults.length === 0) return;
-      skip(grave.length === 0 && still > story.deadtime / 2, `the machine stood still for ${still} ms`);
+      skip(grave.length === 0 && still > story.deadtime / 2, `the machine stalled for ${still} ms`);
       throw new Error(
-        `${faults.join('\n')}\n\nplay it alone: PICKET_STORY='${printStory(story)}' npm run test:lab -- episodes\n` +
-          `logs: ${folder}\n${player.log.join('\n')}`,
+        `${faults.join('\n')}\n\nto reproduce: PICKET_STORY='${printStory(story)}' npm run test:lab -- episodes\n` +
+          `logs: ${directory}\n${player.log.join('\n')}`,
       );
     } finally {
       await cluster.lab.destroy();

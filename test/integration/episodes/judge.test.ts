@@ -1,4 +1,4 @@
-/** The judge of the episodes can tell right from wrong, and a story survives being printed. */
+/** The episode checks detect violations, and a scenario can be printed and parsed again. */
 import { expect, test } from 'vitest';
 import type { PowerEvent } from '#test/lab/lab.ts';
 import type { Run } from '../witnessed.ts';
@@ -24,36 +24,36 @@ const evidence = ({
   return { runs: [], power, shots: new Map(), ends: new Map(), ...more };
 };
 
-test('a service starts elsewhere when it was stopped, or its host has no power or another boot', () => {
+test('a service may start elsewhere after it was stopped, or its host lost power or rebooted', () => {
   const moved = [run('n1', 100, 200, true), run('n2', 210, 300)];
   expect(judge(evidence({ runs: moved }))).toEqual([]);
   const lost = [run('n1', 100, 200), run('n2', 310, 400)];
   expect(judge(evidence({ runs: lost, n1: [{ at: 300, what: 'off' }] }))).toEqual([]);
   expect(judge(evidence({ runs: lost, n1: [{ at: 300, what: 'boot' }] }))).toEqual([]);
-  const words = ['web started on n2 at 310 before n1, where it ran until 200, was off'];
-  expect(judge(evidence({ runs: lost }))).toEqual(words);
-  expect(judge(evidence({ runs: lost, n1: [{ at: 311, what: 'off' }] }))).toEqual(words);
-  expect(judge(evidence({ runs: lost, n1: [{ at: 50, what: 'boot' }] }))).toEqual(words);
-  // Its kernel died, and nobody made sure of it.
-  expect(judge(evidence({ runs: lost, n1: [{ at: 201, what: 'crash' }] }))).toEqual(words);
+  const violations = ['web started on n2 at 310 before n1, where it ran until 200, was off'];
+  expect(judge(evidence({ runs: lost }))).toEqual(violations);
+  expect(judge(evidence({ runs: lost, n1: [{ at: 311, what: 'off' }] }))).toEqual(violations);
+  expect(judge(evidence({ runs: lost, n1: [{ at: 50, what: 'boot' }] }))).toEqual(violations);
+  // A crash is not enough, because nothing has confirmed that the host is off.
+  expect(judge(evidence({ runs: lost, n1: [{ at: 201, what: 'crash' }] }))).toEqual(violations);
 });
 
-test('two that run at once are found', () => {
+test('detects two copies that run simultaneously', () => {
   const runs = [run('n1', 100, 200, true), run('n2', 190, 300)];
   expect(judge(evidence({ runs }))).toEqual([expect.stringContaining('ran twice')]);
 });
 
-test('two nodes that are told to switch off before either is off have shot each other', () => {
+test('detects two nodes that both receive a power-off command before either is off', () => {
   const shots = new Map([
     ['n1', [1_200]],
     ['n2', [1_000]],
   ]);
   const both = evidence({ shots, n1: [{ at: 4_200, what: 'off' }], n2: [{ at: 4_000, what: 'off' }] });
-  expect(judge(both)).toEqual(['n1 and n2 shot each other, at 1200 and 1000']);
+  expect(judge(both)).toEqual(['n1 and n2 fenced each other, at 1200 and 1000']);
   expect(
     judge(evidence({ shots, n1: [{ at: 1_300, what: 'off' }], n2: [{ at: 1_100, what: 'off' }] })),
   ).toEqual([]);
-  // Somebody pulled the plug of n1, long after it had been told.
+  // n1 was unplugged long after its power-off command.
   const events: readonly PowerEvent[] = [
     { at: 1_300, what: 'boot' },
     { at: 4_200, what: 'off' },
@@ -61,11 +61,13 @@ test('two nodes that are told to switch off before either is off have shot each 
   expect(judge(evidence({ shots, n1: events, n2: [{ at: 4_000, what: 'off' }] }))).toEqual([]);
 });
 
-test('a daemon that ends by an error of its own is found', () => {
-  expect(judge(evidence({ ends: new Map([['n1', [0, 137, 70]]]) }))).toEqual(['picketd on n1 ended with 70']);
+test('detects a daemon that exits with an internal error', () => {
+  expect(judge(evidence({ ends: new Map([['n1', [0, 137, 70]]]) }))).toEqual([
+    'picketd on n1 exited with 70',
+  ]);
 });
 
-test('a seed tells the same story again, and its text is the same story', () => {
+test('a seed always generates the same scenario, which survives printing and parsing', () => {
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
     const story = tellStory(seed);
     expect(tellStory(seed)).toEqual(story);
@@ -73,5 +75,5 @@ test('a seed tells the same story again, and its text is the same story', () => 
   }
   expect(tellStory(1)).not.toEqual(tellStory(5));
   expect(() => readStory('two 1000; crash n1')).toThrow('not a step (SECONDS VERB ..): "crash n1"');
-  expect(() => readStory('one 1000')).toThrow('a story begins with two|ping|three|witness');
+  expect(() => readStory('one 1000')).toThrow('a scenario begins with two|ping|three|witness');
 });

@@ -1,40 +1,37 @@
-/**
- * Judges an episode by what the services wrote down and what became of the hosts' power. Nothing that Picket says of itself
- * goes into it.
- */
+/** Checks an episode against the log of the services and the power logs of the hosts, without trusting Picket. */
 import type { PowerEvent } from '#test/lab/lab.ts';
 import { overlaps, type Run } from '../witnessed.ts';
 
 export interface Evidence {
   readonly runs: readonly Run[];
-  /** By node, as Lab.powerLog; on the clock of the runs. */
+  /** Lab.powerLog of each node, on the clock of the runs. */
   readonly power: ReadonlyMap<string, readonly PowerEvent[]>;
-  /** By node: when its BMC was told to switch it off; on the clock of the runs. */
+  /** When each node's BMC received a power-off command, on the clock of the runs. */
   readonly shots: ReadonlyMap<string, readonly number[]>;
-  /** By node: how its daemons ended, as exit codes. */
+  /** The exit codes of each node's daemons. */
   readonly ends: ReadonlyMap<string, readonly number[]>;
 }
 
-/** What must never be, whatever befalls a cluster and however slow its machine is; in words. */
+/** Violations that must never occur, whatever the faults and however slow the machine is. */
 export function judgeServices(evidence: Evidence): readonly string[] {
   return [...overlaps(evidence.runs), ...unprovenStarts(evidence)];
 }
 
-/** What must not be where the machine runs; in words. */
+/** Violations that must not occur unless the machine stalls. */
 export function judgeHosts(evidence: Evidence): readonly string[] {
   return [...duels(evidence), ...crashes(evidence)];
 }
 
-/** Of its own accord, by SIGKILL, or as it had no link at all to begin with: it is started again. */
+/** A normal exit, a start without any usable link, or SIGKILL. The daemon is restarted in each case. */
 const GOOD_ENDS = [0, 1, 137];
 
 function crashes({ ends }: Evidence): readonly string[] {
   return [...ends].flatMap(([node, codes]) =>
-    codes.filter((code) => !GOOD_ENDS.includes(code)).map((code) => `picketd on ${node} ended with ${code}`),
+    codes.filter((code) => !GOOD_ENDS.includes(code)).map((code) => `picketd on ${node} exited with ${code}`),
   );
 }
 
-/** A service that was not stopped starts on another node only after the power of the first was really gone. */
+/** A service that was not stopped may start on another node only after its previous host has lost power. */
 function unprovenStarts({ runs, power }: Evidence): readonly string[] {
   return runs.flatMap((later) =>
     runs
@@ -43,7 +40,7 @@ function unprovenStarts({ runs, power }: Evidence): readonly string[] {
           run.service === later.service && run.node !== later.node && !run.ended && run.from < later.from,
       )
       .filter((run) => {
-        // A boot, too: nothing of before is left.
+        // A boot also proves that the previous copy is gone.
         const ends = (power.get(run.node) ?? []).filter(({ what }) => what !== 'crash');
         return !ends.some(({ at }) => at >= run.from && at <= later.from);
       })
@@ -54,7 +51,7 @@ function unprovenStarts({ runs, power }: Evidence): readonly string[] {
   );
 }
 
-/** Of two nodes one survives: neither is told to switch off while the other one goes the same way. */
+/** One of two nodes must survive, so their power-off commands must never be in progress simultaneously. */
 function duels({ power, shots }: Evidence): readonly string[] {
   if (power.size !== 2) return [];
   const [first = [], second = []] = [...power].map(([node, events]) => {
@@ -62,7 +59,7 @@ function duels({ power, shots }: Evidence): readonly string[] {
     return offs.flatMap(({ at }) => {
       const told = shots.get(node)?.findLast((shot) => shot <= at);
       const before = events.findLast((event) => event.at < at);
-      // Somebody else took its power.
+      // The node lost power for another reason.
       if (told === undefined || (before !== undefined && before.at > told)) return [];
       return [{ node, told, at }];
     });
@@ -70,6 +67,6 @@ function duels({ power, shots }: Evidence): readonly string[] {
   return first.flatMap((one) =>
     second
       .filter((other) => one.told < other.at && other.told < one.at)
-      .map((other) => `${one.node} and ${other.node} shot each other, at ${one.told} and ${other.told}`),
+      .map((other) => `${one.node} and ${other.node} fenced each other, at ${one.told} and ${other.told}`),
   );
 }

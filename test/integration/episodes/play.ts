@@ -1,6 +1,6 @@
 /**
- * Plays the steps of a story on a real cluster, and mends everything at the end. Whoever types commands does it in the
- * background, as people do; what came of each step is written down.
+ * Runs the steps of a scenario on a real cluster, and repairs all faults at the end. Operator commands run in the
+ * background. The result of each step is logged.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
@@ -12,31 +12,31 @@ import type { Cluster } from './cluster.ts';
 import type { Story } from './story.ts';
 
 export interface Player {
-  /** What was done and what came of it, one line each, with seconds since the story began. */
+  /** One line for each step and each result, with the seconds since the start. */
   readonly log: readonly string[];
-  /** Resolves after the last step; what was typed may go on. */
+  /** Resolves after the last step. Operator commands may still be running. */
   play(story: Story): Promise<void>;
   /**
-   * Repairs everything that the story broke, but for one dead host where all others are up, and one of them has been all the
-   * time: they have to do without it until a person comes. Resolves with the name of the dead one.
+   * Repairs all faults. One dead host stays down if all other hosts are up and one of them never went down, because they
+   * must be able to recover without it. Resolves with the name of that host.
    */
   mend(): Promise<string | undefined>;
-  /** Takes back what keeps services from running, as far as a node knows of any. True when there was nothing. */
+  /** Lifts the known restrictions that keep services from running. Returns true if there were none. */
   lift(): Promise<boolean>;
 }
 
-type Verb = (...words: readonly string[]) => Promise<void>;
+type Verb = (...args: readonly string[]) => Promise<void>;
 
 export function createPlayer(cluster: Cluster): Player {
   const { lab, nodes } = cluster;
   const begun = monotonicMs();
   const log: string[] = [];
   const faults = new Map<string, readonly Fault[]>();
-  /** Nodes that the story took the power of, or crashed. */
+  /** Nodes that the scenario has powered off or crashed. */
   const felled = new Set<string>();
   const stopped = new Set<string>();
   let whole = false;
-  const say = (line: string): void => {
+  const record = (line: string): void => {
     log.push(`${((monotonicMs() - begun) / 1_000).toFixed(2)} ${line}`);
   };
 
@@ -55,19 +55,19 @@ export function createPlayer(cluster: Cluster): Player {
   const signal = async (node: string, name: string): Promise<void> => {
     await lab.exec(node, ['sh', '-c', `kill -${name} "$(cat /run/picketd.pid)"`]);
   };
-  /** Its daemon is started if somebody has stopped it, and not frozen. */
+  /** Starts the node's daemon if it was stopped, and resumes it if it was suspended. */
   const setAtWork = async (node: string): Promise<void> => {
     await lab.exec(node, ['rm', '-f', '/run/held']);
     await signal(node, 'CONT');
   };
-  const type = async (node: string, words: readonly string[]): Promise<void> => {
-    if (words[0] === 'stop') stopped.add(words[1] ?? '');
-    const { code, stdout, stderr } = await cluster.picket(node, ...words);
+  const type = async (node: string, args: readonly string[]): Promise<void> => {
+    if (args[0] === 'stop') stopped.add(args[1] ?? '');
+    const { code, stdout, stderr } = await cluster.picket(node, ...args);
     const answer = `${stderr}${stdout}`.trim().split('\n').at(-1) ?? '';
-    say(`  ${node}: picket ${words.join(' ')}: ${code}, ${answer}`);
+    record(`  ${node}: picket ${args.join(' ')}: ${code}, ${answer}`);
   };
 
-  /** Whether it is so, as a person finds out who goes and looks. */
+  /** Checks the condition as an operator would, by inspecting the hosts. */
   const holds = async (condition: StepCondition | undefined): Promise<boolean> => {
     if (condition?.kind === 'node-is-off') return !(await lab.alive(condition.node));
     if (condition?.kind === 'service-is-stopped') {
@@ -82,16 +82,16 @@ export function createPlayer(cluster: Cluster): Player {
   };
   const follow = async (node: string, { command, on = node, condition }: Proposal): Promise<void> => {
     const known = await holds(condition);
-    say(
+    record(
       `  ${node} proposes: ${command.join(' ')} on ${on}${condition ? `, if ${JSON.stringify(condition)}: ${known}` : ''}`,
     );
-    const [program, ...words] = command;
+    const [program, ...args] = command;
     if (!known || program !== 'picket') return;
-    // There is no terminal to ask at.
-    const asks = ['confirm-down', 'fence'].includes(words[0] ?? '') && !words.includes('--yes');
-    const typed = asks ? [...words, '--yes'] : words;
+    // There is no terminal for a confirmation prompt.
+    const asks = ['confirm-down', 'fence'].includes(args[0] ?? '') && !args.includes('--yes');
+    const typed = asks ? [...args, '--yes'] : args;
     if (condition?.kind !== 'node-is-off') return type(on, typed);
-    // It has no power from here on, until that is done.
+    // The node stays off until the command has finished.
     await lab.setBootDelay(condition.node, 'never');
     await lab.powerOff(condition.node);
     felled.add(condition.node);
@@ -110,7 +110,7 @@ export function createPlayer(cluster: Cluster): Player {
   };
 
   const verbs: Readonly<Record<string, Verb>> = {
-    // Of one node: from and to all others, to it only, from it only.
+    // These drop a node's traffic in both directions, inbound only, and outbound only.
     cut: (node = '', nets) => change(`cut ${node} ${nets}`, [...into(node, nets), ...outOf(node, nets)]),
     deafen: (node = '', nets) => change(`deafen ${node} ${nets}`, into(node, nets)),
     mute: (node = '', nets) => change(`mute ${node} ${nets}`, outOf(node, nets)),
@@ -155,7 +155,7 @@ export function createPlayer(cluster: Cluster): Player {
       await signal(node, 'TERM');
     },
     join: (node = '') => setAtWork(node),
-    picket: (node = '', ...words) => type(node, words),
+    picket: (node = '', ...args) => type(node, args),
     async push(node = '') {
       const version = (await cluster.status(node)).configVersion + 1;
       await type(node, ['config', 'push', await cluster.changedFile(version)]);
@@ -174,21 +174,21 @@ export function createPlayer(cluster: Cluster): Player {
     return !alive.includes(false) && logs.some(({ length }) => length === 1);
   };
 
-  /** What takes its time while the story goes on. */
+  /** Steps that run in the background while the scenario continues. */
   const LONG = new Set(['reset', 'boot', 'picket', 'push', 'follow', 'bmc']);
-  const tell = async (what: string): Promise<void> => {
+  const runStep = async (what: string): Promise<void> => {
     const [word = '', ...rest] = what.split(' ');
     const verb = verbs[word];
     if (verb === undefined)
-      throw new Error(`no step begins with "${word}"; there are ${Object.keys(verbs).join(' ')}`);
-    say(what);
-    // A dead node can't be told anything: that is part of the story.
-    const done = verb(...rest).catch((error: Error) => say(`  ${what}: ${error.message.split('\n')[0]}`));
+      throw new Error(`unknown step "${word}"; the steps are ${Object.keys(verbs).join(' ')}`);
+    record(what);
+    // A command for a dead node fails, which is an expected part of the scenario.
+    const done = verb(...rest).catch((error: Error) => record(`  ${what}: ${error.message.split('\n')[0]}`));
     if (!LONG.has(word)) await done;
   };
 
   const lifting = new Set<string>();
-  /** Asks one node after the other, and types there. */
+  /** Uses the first node that may start services. */
   const lift = async (): Promise<boolean> => {
     for (const node of nodes) {
       const status = await cluster.status(node).catch(() => undefined);
@@ -203,12 +203,12 @@ export function createPlayer(cluster: Cluster): Player {
           )
           .map(({ id }) => ['enable', id]),
       ];
-      for (const words of orders) {
-        const order = words.join(' ');
-        // It comes back when that is done, which may take its time.
+      for (const args of orders) {
+        const order = args.join(' ');
+        // The command may be slow, so it is not repeated while it is running.
         if (lifting.has(order)) continue;
         lifting.add(order);
-        void type(node, words)
+        void type(node, args)
           .catch(() => {})
           .finally(() => lifting.delete(order));
       }
@@ -222,11 +222,11 @@ export function createPlayer(cluster: Cluster): Player {
     async play({ steps }) {
       for (const { at, what } of steps) {
         await sleep(Math.max(0, begun + at * 1_000 - monotonicMs()));
-        await tell(what);
+        await runStep(what);
       }
     },
     async mend() {
-      say('everything is mended');
+      record('repairing all faults');
       faults.clear();
       await lab.setFaults([]);
       for (const node of lab.nodes) {
@@ -237,13 +237,13 @@ export function createPlayer(cluster: Cluster): Player {
       await Promise.all(nodes.map((node) => setBmc(node, 'well')));
       let dead: string | undefined;
       for (const node of nodes) {
-        // A shot may still land meanwhile.
-        if (await lab.alive(node)) await setAtWork(node).catch((error: Error) => say(error.message));
+        // A power-off command may still take effect at this point.
+        if (await lab.alive(node)) await setAtWork(node).catch((error: Error) => record(error.message));
         else if (dead === undefined && felled.has(node) && (await doWithout(node))) dead = node;
         else if (felled.has(node)) await lab.boot(node);
       }
       whole = true;
-      if (dead !== undefined) say(`${dead} stays dead for now`);
+      if (dead !== undefined) record(`${dead} stays dead for now`);
       return dead;
     },
     lift,

@@ -1,14 +1,14 @@
 /**
- * The story of an episode: what befalls a cluster in some seconds, told by a seed. A step is a line of text, so that a failed
- * episode can be read, cut shorter and played again; play.ts knows the verbs.
+ * The scenario of an episode: a few seconds of events, generated from a seed. Each step is a line of text, so that a failed
+ * episode can be read, shortened and rerun. play.ts defines the verbs.
  */
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { ClusterKind } from './cluster.ts';
 
 export interface Step {
-  /** Seconds since the story began. */
+  /** Seconds since the start. */
   readonly at: number;
-  /** The verb and what it needs, with blanks between. */
+  /** The verb and its arguments, separated by spaces. */
   readonly what: string;
 }
 
@@ -16,7 +16,7 @@ export interface Story {
   readonly kind: ClusterKind;
   /** ms. */
   readonly deadtime: number;
-  /** In the order of their times. */
+  /** Sorted by time. */
   readonly steps: readonly Step[];
 }
 
@@ -24,20 +24,20 @@ const KINDS: readonly ClusterKind[] = ['two', 'ping', 'three', 'witness'];
 const LONGEST_S = 8;
 const SERVICES = ['s1', 's2', 's3', 's4'];
 
-/** Four seeds in a row have the four kinds of clusters. */
+/** Any four consecutive seeds cover the four kinds of clusters. */
 export function tellStory(seed: number): Story {
   const dice = createDice(seed);
   const kind = KINDS[seed % KINDS.length] ?? 'two';
   const nodes = kind === 'three' ? ['n1', 'n2', 'n3'] : ['n1', 'n2'];
-  const told: Step[] = [{ at: 0, what: `boots ${dice.pick([0, 1, 4])}` }];
+  const generated: Step[] = [{ at: 0, what: `boots ${dice.pick([0, 1, 4])}` }];
   const plots = [network, network, host, power, bmc, daemon];
-  for (let count = dice.between(1, 5); count > 0; count--) told.push(...dice.pick(plots)(dice, nodes));
-  for (let count = dice.below(4); count > 0; count--) told.push(...person(dice, nodes));
-  const steps = told.map(({ at, what }) => ({ at: Math.round(at * 100) / 100, what }));
+  for (let count = dice.between(1, 5); count > 0; count--) generated.push(...dice.pick(plots)(dice, nodes));
+  for (let count = dice.below(4); count > 0; count--) generated.push(...operator(dice, nodes));
+  const steps = generated.map(({ at, what }) => ({ at: Math.round(at * 100) / 100, what }));
   return { kind, deadtime: dice.pick([2_000, 2_500, 3_000]), steps: steps.toSorted((a, b) => a.at - b.at) };
 }
 
-/** One line for each step, as `readStory` takes it. */
+/** The format that `readStory` parses. */
 export function printStory({ kind, deadtime, steps }: Story): string {
   return [`${kind} ${deadtime}`, ...steps.map(({ at, what }) => `${at} ${what}`)].join('; ');
 }
@@ -48,7 +48,7 @@ export function readStory(text: string): Story {
   const [word, deadtime] = first.split(' ');
   const kind = KINDS.find((one) => one === word);
   if (kind === undefined || !(Number(deadtime) > 0)) {
-    throw new Error(`a story begins with ${KINDS.join('|')} and deadtime in ms, not with "${first}"`);
+    throw new Error(`a scenario begins with ${KINDS.join('|')} and deadtime in ms, not with "${first}"`);
   }
   const steps = rest.filter(Boolean).map((part) => {
     const found = /^([\d.]+) (\S.*)$/.exec(part);
@@ -58,7 +58,7 @@ export function readStory(text: string): Story {
   return { kind, deadtime: Number(deadtime), steps };
 }
 
-/** Some seconds, or until everything is mended at the end. */
+/** A fault that lasts a few seconds, or until the final repair. */
 function lasting(dice: Dice, what: string, end: string, longest = LONGEST_S): readonly Step[] {
   const at = dice.between(0, LONGEST_S);
   const begun = { at, what };
@@ -107,7 +107,7 @@ function power(dice: Dice, nodes: readonly string[]): readonly Step[] {
   return lasting(dice, `${dice.pick(['crash', 'power-off'])} ${node}`, `boot ${node}`);
 }
 
-/** Alone it harms nobody: somebody dies or is cut off beside it. */
+/** A BMC fault alone is harmless, so it is combined with a network or power fault. */
 function bmc(dice: Dice, nodes: readonly string[]): readonly Step[] {
   const [node, second] = [dice.pick(nodes), dice.between(0.5, 4).toFixed(1)];
   const trouble = dice.pick([
@@ -144,17 +144,17 @@ function daemon(dice: Dice, nodes: readonly string[]): readonly Step[] {
   }
 }
 
-function person(dice: Dice, nodes: readonly string[]): readonly Step[] {
+function operator(dice: Dice, nodes: readonly string[]): readonly Step[] {
   const [at, node] = [dice.between(0, LONGEST_S + 4), dice.pick(nodes)];
   if (dice.chance(0.4)) {
-    // Somebody who reads status again and again, and does what it says.
+    // An operator reads the status repeatedly and runs the suggested commands.
     return [0, 2, 4].map((later) => ({ at: at + later, what: `follow ${node} ${dice.below(100)}` }));
   }
   const [service, target] = [dice.pick(SERVICES), dice.pick(nodes)];
-  const words = dice.pick([
+  const args = dice.pick([
     ...[`relocate ${service} ${target}`, `relocate ${service}`, `restart ${service}`, `stop ${service}`],
     ...[`disable ${service}`, `enable ${service}`, `freeze ${service}`, `thaw ${service}`],
     ...[`standby ${target}`, `online ${target}`],
   ]);
-  return [{ at, what: dice.chance(0.15) ? `push ${node}` : `picket ${node} ${words}` }];
+  return [{ at, what: dice.chance(0.15) ? `push ${node}` : `picket ${node} ${args}` }];
 }
