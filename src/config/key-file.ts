@@ -76,7 +76,7 @@ export const COMMON_ID = 1;
 export function generateKey(random: Random): string {
   const key = Buffer.from(random.bytes(NEW_KEY_BYTES)).toString('hex');
   const id = COMMON_ID + 1 + random.below(255 - COMMON_ID);
-  return `# Picket's key. Use the same file on every node, with mode 0600. To change it, see docs/cluster-xml.md.\n${id} ${key}\n`;
+  return `# Picket's key. Use the same file on every node, with mode 0600. To change it, see docs/maintenance.md.\n${id} ${key}\n`;
 }
 
 /** Appends a random key, which is accepted but not used for sending. Returns undefined if no ID is free. */

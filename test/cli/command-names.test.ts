@@ -26,6 +26,7 @@ function setUp(members = ['n1', 'n2']): {
   const services = [
     { id: 'service:web', state: 'started', owner: 'n1', frozen: true },
     { id: 'service:mail', state: 'disabled', owner: null, frozen: false },
+    { id: 'service:shop', state: 'started', owner: 'n1', frozen: false, hasGuest: true },
     { id: 'vm:db', state: 'started', owner: 'n1', frozen: false },
   ];
   const client = {
@@ -63,6 +64,7 @@ describe('names', () => {
 
   test.each([
     ['db', undefined, { verb: 'migrate', service: 'vm:db', node: 'n2' }],
+    ['shop', 'n2', { verb: 'migrate', service: 'service:shop', node: 'n2' }],
     ['web', 'n2', { verb: 'relocate', service: 'service:web', node: 'n2' }],
     ['web', undefined, { verb: 'relocate', service: 'service:web' }],
   ])('move %s to %s', async (name, node, request) => {

@@ -40,7 +40,7 @@ export function picketPages(commands: readonly CommandFacts[], version: string):
     '0 on success, 1 if the command failed or was refused, 2 on a usage error.',
     '.SH FILES',
     ...['.TP', '.I /etc/picket/cluster.xml', 'The configuration. See cluster.xml(5).'],
-    ...['.TP', `.I ${DOCS}/docs`, 'The manual; cli.md explains the commands.'],
+    ...['.TP', `.I ${DOCS}/docs`, 'The manual; README.md is its index.'],
     ...seeAlso([...names.map((name) => `${name}(1)`), 'picketd(8)', 'cluster.xml(5)']),
   ]);
   const each = shown.flatMap((command) => {

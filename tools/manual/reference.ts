@@ -8,7 +8,7 @@ export function referencePage(commands: readonly CommandFacts[]): string {
     '',
     '<!-- Generated from src/apps/cli: vitest run test/cli/manual.test.ts -u -->',
     '',
-    'This page collects the output of `picket COMMAND --help`, grouped by task. For background, see [cli.md](cli.md).',
+    'This page collects the output of `picket COMMAND --help`, grouped by task. For background, see the [manual](README.md).',
     '',
     ...optionTable(program?.options ?? []),
     ...rest.flatMap((command, index) => [

@@ -14,7 +14,7 @@ export function eventTables(): string {
       meaning,
       code(fields),
     ]);
-    return `### ${about}\n\n${table(['event', 'level', 'told', 'meaning', 'fields'], rows)}`;
+    return `### ${about}\n\n${table(['event', 'level', 'sent', 'meaning', 'fields'], rows)}`;
   });
   const fields = [
     ...Object.entries(ABOUT).map(([name, meaning]) => [`\`${name}\``, meaning]),

@@ -204,6 +204,7 @@ export const ServiceStatus = object({
   frozenBy: optional(Said),
   disabledBy: optional(Said),
   only: optional(text('The node of this instance, for a service with instances="all"')),
+  hasGuest: optional(flag('The service contains a libvirt guest')),
   partial: optional(list(ServicePartStatus, 'Independent resources that are down while the service runs')),
   migration: optional(MigrationStatus),
   notTo: optional(

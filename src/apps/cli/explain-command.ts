@@ -27,7 +27,8 @@ export async function explainCommand(
 /** Formats the explanation without a trailing newline. */
 export function explanationText(explanation: Explanation, view: View): string {
   const { service, state, owner, why, waits, rules } = explanation;
-  const head = `${service} is ${state}${owner === null ? '' : ` on ${owner}`}${why === '' ? '' : `: ${oneLine(why)}`}`;
+  const where = owner === null ? state : `${state} on ${owner}`;
+  const head = `${service} is ${where}${why === '' || why === where ? '' : `: ${oneLine(why)}`}`;
   return [
     view.palette.heading(head),
     ...rules.map((rule) => `  ${oneLine(rule)}`),

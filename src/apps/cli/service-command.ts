@@ -25,7 +25,7 @@ export async function moveCommand(
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
-  const verb = service.startsWith('vm:') ? 'migrate' : 'relocate';
+  const verb = found?.hasGuest || service.startsWith('vm:') ? 'migrate' : 'relocate';
   if (node !== undefined) return serviceCommand(client, { verb, service, node }, options);
   if (verb === 'relocate' || found === undefined) return serviceCommand(client, { verb, service }, options);
   const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);

@@ -85,7 +85,7 @@ export function latestReset({ identity, timeout }: Pick<Watchdog, 'identity' | '
   return identity === MAY_COUNT_TWICE ? 2 * timeout : timeout;
 }
 
-/** The time from a majority's last echo until the node has been reset or owns nothing (fencing.md). */
+/** The time from a majority's last echo until the node has been reset or owns nothing (docs/watchdog.md). */
 export function resetWithin({ patience, timeout }: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
   return patience + 2 * timeout;
 }

@@ -22,6 +22,7 @@ import { advise } from '#src/conditions/advise.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -296,6 +297,7 @@ function showService(id: string, input: StatusInput): ServiceStatus {
     ...(entry.state === 'disabled' &&
       entry.told?.verb === 'disable' && { disabledBy: { who: entry.told.who, since: entry.told.at } }),
     ...(service?.only !== undefined && { only: nameOfNode(config.nodes, service.only) }),
+    ...([...guestsOf(config).values()].some((guest) => guest.service === id) && { hasGuest: true }),
     ...(entry.partial && { partial: entry.partial }),
     ...migrationField(id, entry, input),
     ...failuresField(entry, config),

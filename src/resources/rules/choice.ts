@@ -32,7 +32,7 @@ function ruleOf([first, second]: readonly NodeRank[], node: number): string {
 
 const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
   able: 'only eligible node',
-  asked: 'requested target',
+  asked: 'target of the move',
   failed: 'recent failures on the other nodes',
   left: 'relocation from the previous node',
   group: 'best node for its keep_together group',

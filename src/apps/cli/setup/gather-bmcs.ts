@@ -44,7 +44,7 @@ export async function gatherBmcs(
     );
   const unwatched = watchdog ? hosts.find(({ look }) => look?.hasWatchdog === false) : undefined;
   if (unwatched !== undefined)
-    throw new CliError(`--watchdog: ${unwatched.name} has no /dev/watchdog (docs/fencing.md)`);
+    throw new CliError(`--watchdog: ${unwatched.name} has no /dev/watchdog (see docs/watchdog.md)`);
   /** The node that already uses this BMC. If two nodes shared it, fencing would power off the wrong one. */
   const ownerOf = (ip: string | undefined): string | undefined =>
     [...of].find(([, bmc]) => bmc.ip === ip)?.[0];

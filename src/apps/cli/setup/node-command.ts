@@ -170,7 +170,7 @@ async function hostsOf(
       : await reachHost(open, { reach: addresses[0]?.ip ?? name });
     if ('why' in found)
       throw new CliError(
-        `cannot log in to ${name} as root over SSH: ${found.why}. Nothing was changed. For the manual procedure, see docs/cluster-xml.md`,
+        `cannot log in to ${name} as root over SSH: ${found.why}. Nothing was changed. For the manual procedure, see docs/maintenance.md`,
       );
     hosts.push({ name, shell: found.shell });
   }
