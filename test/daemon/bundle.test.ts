@@ -1,4 +1,4 @@
-/** `npm run bundle`: what it makes runs without the sources and without node_modules. */
+/** The output of `npm run bundle` runs without the sources and without node_modules. */
 import { execFile } from 'node:child_process';
 import { cp, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { createCluster } from './harness.ts';
 const run = promisify(execFile);
 let home: string;
 
-/** As an installation is laid out: bin with its Node.js, dist, and nothing else. */
+/** Creates the layout of an installation: only bin, with its Node.js, and dist. */
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'picket-bundle-'));
   await run(process.execPath, ['tools/bundle.ts', `${home}/dist`]);
@@ -19,14 +19,14 @@ beforeAll(async () => {
 });
 afterAll(() => rm(home, { recursive: true, force: true }));
 
-/** Its output; from a folder where nothing of the sources can be found. */
+/** Runs an installed program in a directory without the sources, and returns its output. */
 async function installed(program: string, ...args: readonly string[]): Promise<string> {
   const env = { PATH: '/usr/bin:/bin', LC_ALL: 'C' };
   const { stdout, stderr } = await run(`${home}/bin/${program}`, args, { cwd: home, env });
   return stdout + stderr;
 }
 
-test('holds no more than programs and their licences', async () => {
+test('contains only the programs and their licenses', async () => {
   const names = await readdir(`${home}/dist`);
   expect(names.sort()).toEqual([
     ...[
@@ -45,20 +45,20 @@ test('holds no more than programs and their licences', async () => {
   ]);
 });
 
-test('its programs run', async () => {
+test('the bundled programs run', async () => {
   expect(await installed('picketd', '--help')).toContain('usage: picketd [options]');
   expect(await installed('picket-witness', '--help')).toContain('usage: picket-witness --cluster NAME');
   expect(await installed('picket-web', '--help')).toContain('usage: picket-web [options]');
   const example = join(process.cwd(), 'cluster.xml.example');
   expect(await installed('picket', 'check', example)).toContain('no problems (nodes: 2, services: 3)');
   expect(await installed('picket', 'simulate', example, 'an-node01 crashes')).toContain(
-    'an-node01 is fenced',
+    'an-node01 is confirmed off: fenced by an-node02',
   );
   expect(await installed('clustat', '-v')).toMatch(/^clustat version \d/);
   expect(await installed('clusvcadm', '-v')).toMatch(/^\d/);
 });
 
-test('its daemons make a cluster, start services, and answer its command line', async () => {
+test('the bundled daemons form a cluster, start services and respond to the bundled CLI', async () => {
   const cluster = await createCluster();
   const [, n2] = await cluster.startPair({ picketd: `${home}/bin/picketd` });
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n1 /)]);

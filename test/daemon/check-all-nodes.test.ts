@@ -1,4 +1,4 @@
-/** `picket check --all-nodes` with real daemons: each looks at its host, and one that can't is no fault of the file. */
+/** `picket check --all-nodes` with real daemons. Each checks its own host, and an unchecked host is not an error. */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { runCli } from '#test/cli/run-cli.ts';
@@ -20,7 +20,7 @@ async function check(cluster: TestCluster, { node }: Daemon, ...options: readonl
   return ran;
 }
 
-/** Beside the file of the daemons. */
+/** Writes next.xml in the directory of the daemons' cluster.xml. */
 async function writeNext(cluster: TestCluster): Promise<void> {
   const before = await readFile(cluster.config);
   await cluster.configure({ version: 2, rm: RM });
@@ -33,7 +33,7 @@ async function fileOf({ folder }: TestCluster, text: string): Promise<string> {
   return `${folder}/pushed.xml`;
 }
 
-test('the findings of each node stand under its name, and a node that is gone is named', async () => {
+test('lists the findings under the name of each node, and reports a node that is offline', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   await writeNext(cluster);
@@ -43,13 +43,13 @@ test('the findings of each node stand under its name, and a node that is gone is
   const lines = found.stderr.split('\n').filter((line) => line !== '' && !line.includes('fencedevice'));
   expect(lines.slice(lines.indexOf('n2:') + 1)).toEqual([
     expect.stringMatching(
-      /^ {2}\/.*next\.xml:\d+:\d+: warning: script "n2": this host has no program \/opt\/only-n2 \(put it there/,
+      /^ {2}\/.*next\.xml:\d+:\d+: warning: script "n2": this host has no program \/opt\/only-n2 \(install it on this host/,
     ),
     expect.stringMatching(
-      /^ {2}\/.*next\.xml:\d+:\d+: warning: process "p": this host has no program \/opt\/shop \(put it there/,
+      /^ {2}\/.*next\.xml:\d+:\d+: warning: process "p": this host has no program \/opt\/shop \(install it on this host/,
     ),
     expect.stringMatching(
-      /^ {2}\/.*cluster\.xml:1:1: warning: it holds passwords, .*: chmod 600 \/.*cluster\.xml$/,
+      /^ {2}\/.*cluster\.xml:1:1: warning: it contains passwords and .*: chmod 600 \/.*cluster\.xml$/,
     ),
   ]);
   const { nodes, ok } = JSON.parse((await check(cluster, n2, '--json')).stdout);
@@ -59,7 +59,7 @@ test('the findings of each node stand under its name, and a node that is gone is
   });
   expect((await n1.status()).configVersion).toBe(1);
 
-  // A push tells the same of what is new, also where another node coordinates.
+  // A push reports the same findings, but only for new items, regardless of which node receives it.
   for (const [version, daemon] of [
     [2, n1],
     [3, n2],
@@ -71,7 +71,7 @@ test('the findings of each node stand under its name, and a node that is gone is
     const pushed = await runCli('picket', ['config', 'push', '-q', await fileOf(cluster, text)], {
       socket: cluster.socket(daemon.node),
     });
-    const told = [...pushed.stderr.matchAll(/^(n\d.*?): .*this host has no program (\S+)/gm)].map(
+    const reported = [...pushed.stderr.matchAll(/^(n\d.*?): .*this host has no program (\S+)/gm)].map(
       ([, ...about]) => about,
     );
     const news = [
@@ -79,7 +79,7 @@ test('the findings of each node stand under its name, and a node that is gone is
       ['n1, n2', '/opt/shop'],
       ['n2', '/opt/only-n2'],
     ];
-    expect({ code: pushed.code, told }).toEqual({ code: 0, told: version === 2 ? news : [] });
+    expect({ code: pushed.code, reported }).toEqual({ code: 0, reported: version === 2 ? news : [] });
   }
 
   n2.signal('SIGKILL');
@@ -87,17 +87,17 @@ test('the findings of each node stand under its name, and a node that is gone is
   const alone = await check(cluster, n1);
   expect(alone).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/^n2: not looked at: it is no member/m),
+    stderr: expect.stringMatching(/^n2: not checked: it is not a member/m),
   });
 });
 
-test('a node of an earlier version is named as that', async () => {
+test('reports a node whose version is too old to check its host', async () => {
   const cluster = await createCluster();
   installReleased(`${cluster.folder}/released`);
   const [n1] = await cluster.startPair({ picketd: `${cluster.folder}/released/bin/picketd` }, {});
   await writeNext(cluster);
   expect(await check(cluster, n1)).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/^n2: not looked at: its picketd is too old to look at its host$/m),
+    stderr: expect.stringMatching(/^n2: not checked: its picketd is too old to check the host$/m),
   });
 });

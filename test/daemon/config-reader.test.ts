@@ -1,4 +1,4 @@
-/** A cluster.xml is read the same in the daemon's thread and, where it is long, in one of its own. */
+/** A long cluster.xml is parsed in a worker thread, with the same result as in the daemon's main thread. */
 import { expect, test } from 'vitest';
 import { complete, parse, readForHost } from '#src/apps/daemon/config-reader.ts';
 import { questionsFor } from '#src/apps/daemon/host-text.ts';
@@ -11,23 +11,23 @@ function file(services: number, more = ''): string {
 <fence_daemon allow_none="1"/><rm>${list.join('\n')}</rm></cluster>`;
 }
 
-test.each([10, 3_000])('with %i services', async (services) => {
+test.each([10, 3_000])('parses a file with %i services', async (services) => {
   const text = file(services);
   const read = await parse(text, 'cluster.xml');
   expect(read.configuration?.config.services).toHaveLength(services);
   expect(read).toEqual(readConfig({ text, name: 'cluster.xml' }));
 });
 
-test.each([10, 3_000])('hidden values of %i services come back', async (services) => {
+test.each([10, 3_000])('restores masked values in a file with %i services', async (services) => {
   const device = (passwd: string): string =>
     `<fencedevices><fencedevice name="d" agent="fence_ipmilan" passwd="${passwd}"/></fencedevices>`;
-  const inForce = file(services, device('from before'));
-  const read = await complete(file(services, device('***')), 'cluster.xml', inForce, false);
+  const active = file(services, device('from before'));
+  const read = await complete(file(services, device('***')), 'cluster.xml', active, false);
   expect(read.masked).toBe(true);
-  expect(read.configuration?.text).toBe(inForce);
+  expect(read.configuration?.text).toBe(active);
 });
 
-test.each([10, 3_000])('what there is to ask a host about %i services', async (services) => {
+test.each([10, 3_000])('lists the host requirements of %i services', async (services) => {
   const more = `<fencedevices><fencedevice name="d" agent="fence_x" passwd="from before"/></fencedevices>`;
   const text = file(services, more)
     .replace('<address', '<fence><method name="m"><device name="d"/></method></fence>$&')

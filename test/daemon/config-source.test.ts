@@ -1,4 +1,4 @@
-/** cluster.xml on the disk is replaced by what is in force; a draft, which nobody else has, stays beside it. */
+/** The active version replaces cluster.xml on disk. A draft that exists nowhere else is saved first. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { readConfig } from '#src/apps/cli/given-file.ts';
@@ -9,7 +9,7 @@ import { checksum } from '#src/wire/checksum.ts';
 import { makeBed } from '#test/agents/bed.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-test('a draft that is replaced is kept as cluster.xml.old, a version that was in force does not replace that', async () => {
+test('saves a replaced draft as cluster.xml.old, and does not overwrite it with a previously active version', async () => {
   const bed = makeBed();
   const path = bed.path('cluster.xml');
   const first = await readFile('cluster.xml.example', 'utf8');
@@ -29,7 +29,7 @@ test('a draft that is replaced is kept as cluster.xml.old, a version that was in
   await replace(next);
   expect(await files.stat(`${path}.old`)).toBeUndefined();
 
-  // Pushed and refused: the store has it, and forgets it with the next version.
+  // The store has a version that was pushed and rejected, but only until the next version is applied.
   await store.put(2, checksum('half a draft'), 'half a draft');
   await writeFile(path, 'half a draft');
   await replace(first);
@@ -43,7 +43,7 @@ test('a draft that is replaced is kept as cluster.xml.old, a version that was in
 test.each([
   [0o644, true],
   [0o640, false],
-])('a file with a password and mode %o: the log tells how to mend it: %s', async (mode, told) => {
+])('a file with a password and mode %o: the log suggests chmod: %s', async (mode, isLogged) => {
   const bed = makeBed();
   const path = bed.path('cluster.xml');
   const example = await readFile('cluster.xml.example', 'utf8');
@@ -51,11 +51,11 @@ test.each([
   const lines: string[] = [];
   const log = { ...SILENT, warn: (_: unknown, message: string) => void lines.push(message) };
   await openConfiguration(createFiles(), log, path, bed.path('config'), NOTHING_KNOWN);
-  expect(lines.filter((line) => line.endsWith(`chmod 600 ${path}`))).toHaveLength(told ? 1 : 0);
+  expect(lines.filter((line) => line.endsWith(`chmod 600 ${path}`))).toHaveLength(isLogged ? 1 : 0);
   bed.clear();
 });
 
-test('a file in UTF-16 is that of a push of the same file: UTF-8, with one digest', async () => {
+test('converts a UTF-16 file to UTF-8, with the same digest as a push of that file', async () => {
   const bed = makeBed();
   const path = bed.path('cluster.xml');
   const example = await readFile('cluster.xml.example', 'utf8');

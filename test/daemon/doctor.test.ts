@@ -1,4 +1,4 @@
-/** `picket doctor` with real daemons: what it finds on the other node, and its commands where they are typed. */
+/** `picket doctor` with real daemons reports problems on the peer, and the commands that it suggests work. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { type Ran, runCli } from '#test/cli/run-cli.ts';
@@ -25,16 +25,16 @@ async function doctor(cluster: TestCluster, node: string) {
   return { code: ran.code, findings, errors, well: well.map(({ area, text }) => `${area}: ${text}`) };
 }
 
-test('two nodes in good order, then a device that refuses, and a service that somebody has frozen', async () => {
+test('reports a healthy cluster, then a failing fence device and a frozen service', async () => {
   const cluster = await createCluster();
   const [n1] = await cluster.startPair();
-  await n1.statusWhere('devices are looked at', ({ nodes }) =>
+  await n1.statusWhere('the fence devices are checked', ({ nodes }) =>
     nodes.every(({ fencing }) => fencing?.armed === 'yes'),
   );
   const good = await doctor(cluster, 'n1');
   expect(good).toMatchObject({ code: 0, errors: [] });
   expect(good.well).toContain('fencing: n1 and n2 can be fenced');
-  expect(good.well).toContain('key file: good, and the same on n1 and n2');
+  expect(good.well).toContain('key file: valid and identical on n1 and n2');
   expect(good.well).toContainEqual(expect.stringMatching(/^clocks: n1 and n2 differ by less than /));
 
   await setFenceMode(cluster.folder, 'refuses');
@@ -42,7 +42,7 @@ test('two nodes in good order, then a device that refuses, and a service that so
   expect(tested.code).toBe(1);
   const frozen = await runCli('picket', ['freeze', 'a'], { socket: cluster.socket('n1') });
   expect(frozen.code).toBe(0);
-  await n1.statusWhere('the device is known as broken', ({ nodes }) => nodes[1]?.fencing?.armed === 'no');
+  await n1.statusWhere('the device is reported as broken', ({ nodes }) => nodes[1]?.fencing?.armed === 'no');
   const { code, errors, findings } = await doctor(cluster, 'n2');
   expect({ code, first: errors[0] }).toMatchObject({
     code: 1,
@@ -55,7 +55,7 @@ test('two nodes in good order, then a device that refuses, and a service that so
   expect((await doctor(cluster, 'n2')).findings.map(({ text }) => text).join()).not.toContain('frozen');
 });
 
-test('a key file that only one node has is found before its daemon starts with it', async () => {
+test('detects a mismatched key file before the daemon restarts with it', async () => {
   const cluster = await createCluster();
   const own = `${cluster.folder}/own-key`;
   await writeFile(own, await readFile(cluster.key), { mode: 0o600 });
@@ -68,12 +68,16 @@ test('a key file that only one node has is found before its daemon starts with i
   const { code, errors } = await doctor(cluster, 'n1');
   expect(code).toBe(1);
   expect(errors.filter(({ area }) => area === 'key file')).toMatchObject([
-    { nodes: ['n2'], text: expect.stringContaining('is not the key that n1 uses'), steps: [{ on: 'n2' }] },
+    {
+      nodes: ['n2'],
+      text: expect.stringContaining('differs from the key that n1 uses'),
+      steps: [{ on: 'n2' }],
+    },
   ]);
   expect(JSON.stringify(errors)).not.toContain('fedcba98');
 });
 
-test('a cluster that is half updated: the other node is told of as older, from either side', async () => {
+test('both nodes of a half-upgraded cluster report the older daemon', async () => {
   const cluster = await createCluster();
   installReleased(`${cluster.folder}/released`);
   await cluster.startPair({ picketd: `${cluster.folder}/released/bin/picketd` }, {});
@@ -85,7 +89,9 @@ test('a cluster that is half updated: the other node is told of as older, from e
         expect.objectContaining({
           area: 'daemon',
           severity: 'warning',
-          text: expect.stringContaining('older'),
+          text: expect.stringMatching(
+            node === 'n1' ? /its picketd is too old/ : /is older than this command/,
+          ),
         }),
       ]),
     });

@@ -1,4 +1,4 @@
-/** DRBD's handler as a real program, against real daemons with a real fence agent. Only the kernel's part is played. */
+/** Runs the real DRBD handler against real daemons and a real fence agent. Only the kernel is simulated. */
 import { chmod, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { type Ran, runCli } from '#test/cli/run-cli.ts';
@@ -9,11 +9,11 @@ interface Bed {
   readonly cluster: TestCluster;
   readonly n1: Daemon;
   readonly n2: Daemon;
-  /** What the kernel of n1 has of r0. */
+  /** Sets the state of r0 and r1 in the kernel of n1. */
   kernel(state: 'frozen' | 'running' | 'connected'): Promise<void>;
-  /** Calls of `drbdadm`, one a line. */
+  /** Returns the `drbdadm` calls, one per line. */
   acts(): Promise<string>;
-  /** DRBD on n1 calls its handler because it has lost n2. */
+  /** Runs the handler as DRBD on n1 does after losing n2. */
   handler(resource?: string, seconds?: number): Promise<Ran>;
   start(): Promise<Daemon>;
 }
@@ -28,7 +28,7 @@ async function bed(): Promise<Bed> {
   const cluster = await createCluster({ fenceTimeout: '2s' });
   const folder = `${cluster.folder}/drbd`;
   await mkdir(folder);
-  // At once: a reader in between would find no resource.
+  // The file is replaced atomically, because a concurrent reader would otherwise find no resource.
   const kernel: Bed['kernel'] = async (state) => {
     await writeFile(`${folder}/state.new`, STATES[state] + STATES[state].replace('r0', 'r1'));
     await rename(`${folder}/state.new`, `${folder}/state`);
@@ -55,7 +55,7 @@ async function bed(): Promise<Bed> {
   };
 }
 
-test('the peer dies: one shot, and both resources hear that it was fenced', async () => {
+test('a dead peer is fenced once, and the handlers of both resources report it', async () => {
   const { cluster, kernel, handler } = await bed();
   await kernel('frozen');
   await cluster.cutPower('n2');
@@ -65,7 +65,7 @@ test('the peer dies: one shot, and both resources hear that it was fenced', asyn
   expect((await cluster.shots()).filter((shot) => shot === 'off n2')).toHaveLength(1);
 });
 
-test('the link comes back while the handler waits: nobody is shot', async () => {
+test('no node is fenced if DRBD reconnects while the handler waits', async () => {
   const { cluster, n1, kernel, handler } = await bed();
   await kernel('frozen');
   const ran = handler();
@@ -75,13 +75,13 @@ test('the link comes back while the handler waits: nobody is shot', async () => 
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('the fence fails: frozen and visible until it succeeds, then the daemon lets the I/O go on', async () => {
+test('I/O stays suspended and is shown in the status until fencing succeeds, then the daemon resumes it', async () => {
   const { cluster, n1, kernel, handler, acts } = await bed();
   await kernel('frozen');
   await setFenceMode(cluster.folder, 'refuses');
   await cluster.cutPower('n2');
   expect(await handler('r0', 3)).toMatchObject({ code: 1, stderr: expect.stringContaining('n2 is') });
-  const what = 'DRBD r0 is frozen on n1 until n2 is fenced';
+  const what = 'DRBD r0 is suspended on n1 until n2 is fenced';
   await n1.statusWhere('the wait', ({ waits }) => waits.some((wait) => wait.what.startsWith(what)));
   await n1.event('fence.failed', { node: 'n2' });
   expect(await acts()).toBe('');
@@ -94,7 +94,7 @@ test('the fence fails: frozen and visible until it succeeds, then the daemon let
   );
 });
 
-test('the daemon dies while the handler waits: the next one answers it', { timeout: 90_000 }, async () => {
+test('a new daemon responds to a handler whose daemon died', { timeout: 90_000 }, async () => {
   const { cluster, n1, kernel, handler, start } = await bed();
   await kernel('frozen');
   await setFenceMode(cluster.folder, 'refuses');
@@ -107,7 +107,7 @@ test('the daemon dies while the handler waits: the next one answers it', { timeo
   expect(await ran).toMatchObject({ code: 7, stderr: expect.stringContaining('confirmed down by root') });
 });
 
-test('no daemon when DRBD asks: the one that starts later lets the I/O go on', async () => {
+test('a daemon that starts after the handler has failed resumes the I/O', async () => {
   const { cluster, n1, kernel, handler, start, acts } = await bed();
   await setFenceMode(cluster.folder, 'refuses');
   await kernel('frozen');
@@ -122,8 +122,8 @@ test('no daemon when DRBD asks: the one that starts later lets the I/O go on', a
   expect(await acts()).toBe('resume-io r0\n');
 });
 
-/** A node that starts alone waits for the other one; an operator knows that it is off. */
+/** Confirms that n2 is off, because a node that starts alone waits for its peer. */
 async function isDown(n1: Daemon): Promise<void> {
-  await n1.statusWhere('it waits for n2', ({ waits }) => waits.some(({ what }) => what.includes('for n2')));
+  await n1.statusWhere('n1 waits for n2', ({ waits }) => waits.some(({ what }) => what.includes('for n2')));
   await n1.client.confirmDown({ node: 'n2', who: 'root' });
 }

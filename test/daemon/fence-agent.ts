@@ -1,12 +1,12 @@
-/** The fence agent of test/daemon: a real program that cuts the power of a node that is a group of processes. */
+/** The fence agent of test/daemon. It is a real program that powers off a node by killing the node's processes. */
 import { writeFile } from 'node:fs/promises';
 
-/** How it behaves from its next call on; any other word makes it print garbage and exit with 3. */
+/** The agent's behavior from its next call on. In any unknown mode it prints garbage and exits with code 3. */
 export type FenceMode = 'works' | 'hangs' | 'refuses' | 'garbage';
 
 /**
- * Parameters on standard input (`plug` is the node's name), state in `folder`: `power-NODE`, `mode`, `calls`. Off kills
- * the daemon and every process that carries the node's name in its environment, as pulling the plug does.
+ * Parameters arrive on stdin (`plug` is the node name). The files `power-NODE`, `mode` and `calls` are in `folder`.
+ * The "off" action kills the daemon and every process that has the node's name in its environment.
  */
 export async function writeFenceAgent(folder: string, cluster: string): Promise<string> {
   const path = `${folder}/fence`;

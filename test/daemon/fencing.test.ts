@@ -1,10 +1,10 @@
-/** A fence agent that does not do its work: nothing starts elsewhere, everybody can see why, and repairing it is enough. */
+/** While the fence agent fails, no service fails over and the status shows why. Repairing the agent is sufficient. */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { type FenceMode, setFenceMode } from './fence-agent.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 
-/** n2's daemon dies, its service does not: as long as that is not confirmed off, it must not run on n1, too. */
+/** Kills n2's daemon but not its service, which must not start on n1 until n2 is confirmed off. */
 async function loseN2(cluster: TestCluster, n1: Daemon, n2: Daemon): Promise<string> {
   const [onN2 = ''] = await cluster.processes('service:b');
   expect(onN2).toMatch(/^n2 /);
@@ -23,7 +23,7 @@ async function loseN2(cluster: TestCluster, n1: Daemon, n2: Daemon): Promise<str
 
 async function takenOver(cluster: TestCluster, n1: Daemon, a: readonly string[]): Promise<void> {
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
-  // Started is told before its shell has become the program that is looked for.
+  // The event is emitted before the service's shell has executed the program.
   const b = await until('b as a process', async () => {
     const found = await cluster.processes('service:b');
     return found.length > 0 ? found : undefined;
@@ -34,11 +34,11 @@ async function takenOver(cluster: TestCluster, n1: Daemon, a: readonly string[])
 
 const BROKEN: readonly (readonly [what: string, mode: FenceMode, reason: string])[] = [
   ['exits 1', 'refuses', 'Login failed'],
-  ['hangs', 'hangs', 'no answer from'],
+  ['hangs', 'hangs', 'timed out after 1 s'],
   ['prints garbage', 'garbage', '[exit code 3]'],
 ];
 
-test.each(BROKEN)('an agent that %s', async (_what, mode, reason) => {
+test.each(BROKEN)('failover waits for an agent that %s', async (_what, mode, reason) => {
   const cluster = await createCluster({ fenceTimeout: '1s' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
@@ -48,7 +48,7 @@ test.each(BROKEN)('an agent that %s', async (_what, mode, reason) => {
   await takenOver(cluster, n1, a);
 });
 
-test('an agent that is not installed: known before it is needed, and a reload with the right one mends it', async () => {
+test('a missing agent is reported in advance, and a reload with the correct agent fixes it', async () => {
   const cluster = await createCluster({ fence: '/usr/sbin/fence_none' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');

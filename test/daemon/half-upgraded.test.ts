@@ -1,4 +1,4 @@
-/** A cluster of release eb1dfd59 and the current code: each daemon obeys the other, and each command line works with both. */
+/** A cluster of release eb1dfd59 and the current code. Both daemons and both CLIs must interoperate. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';

@@ -1,6 +1,6 @@
 /**
- * Real picketd processes on loopback addresses, with a folder of their own, real services and a real fence agent. What a
- * test asserts about services is read from /proc: which processes carry the service's name.
+ * Runs real picketd processes on loopback addresses, with a temporary directory, real services and a real fence agent.
+ * The state of a service is read from /proc, by finding the processes that have its name in their environment.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -22,19 +22,19 @@ import { type Settings, settingsXml } from './settings.ts';
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly msg: string };
 
 export interface StartOptions {
-  /** Instead of this cluster's cluster.xml. */
+  /** Overrides the path of cluster.xml. */
   readonly config?: string;
   readonly state?: string;
-  /** Instead of the node's own name. */
+  /** Overrides the node name. */
   readonly node?: string;
-  /** Another number is another boot of the node; 1 without it. */
+  /** A different number simulates a different boot of the node. Defaults to 1. */
   readonly boot?: number;
   readonly env?: Readonly<Record<string, string>>;
-  /** Instead of the one made of this tree. */
+  /** Overrides the picketd that was built from this tree. */
   readonly picketd?: string;
-  /** The file that stands for its watchdog. */
+  /** A regular file that acts as the watchdog device. */
   readonly watchdog?: string;
-  /** As OOMScoreAdjust= of its unit. */
+  /** The equivalent of OOMScoreAdjust= in the systemd unit. */
   readonly oomScore?: number;
 }
 
@@ -49,12 +49,12 @@ export interface Daemon {
   stdout(): string;
   stderr(): string;
   signal(name: NodeJS.Signals): void;
-  /** Resolves with the first event of this daemon, past or future, that fits. */
+  /** Resolves with the first matching event of this daemon, past or future. */
   event(name: string, more?: Partial<ClusterEvent>, deadline?: number): Promise<ClusterEvent>;
-  /** Resolves with the first line of the log whose message holds `text`, from the line `after` on. */
+  /** Resolves with the first log line, starting at index `after`, whose message contains `text`. */
   logged(text: string, after?: number): Promise<LogLine>;
   status(): Promise<StatusDocument>;
-  /** Resolves with the first status that fits. */
+  /** Resolves with the first matching status. */
   statusWhere(
     what: string,
     fits: (status: StatusDocument) => boolean,
@@ -71,15 +71,15 @@ export interface TestCluster {
   state(node: string): string;
   socket(node: string): string;
   configure(settings: Settings): Promise<void>;
-  /** Starts the daemon of that node and returns at once. */
+  /** Starts the node's daemon without waiting until it is ready. */
   start(node: string, options?: StartOptions): Promise<Daemon>;
-  /** `n1`: what differs there. Both nodes, members of one view, with every service started; the first is the coordinator. */
+  /** Starts both nodes and waits until all services run in one view. n1 coordinates and may have its own options. */
   startPair(options?: StartOptions, n1?: StartOptions): Promise<readonly [n1: Daemon, n2: Daemon]>;
-  /** The living processes of a service, as `NODE PID`. */
+  /** The running processes of a service, as `NODE PID`. */
   processes(service: string): Promise<readonly string[]>;
-  /** Ends that node's daemon and services as a power cut does. */
+  /** Kills the node's daemon and services to simulate a power failure. */
   cutPower(node: string): Promise<void>;
-  /** What the fence agent was asked to do so far, as `ACTION NODE`; without the looks at the power. */
+  /** The fence agent's calls so far, as `ACTION NODE`, without status queries. */
   shots(): Promise<readonly string[]>;
 }
 
@@ -87,12 +87,12 @@ export const PICKETD = `${PICKET_HOME}/bin/picketd`;
 const EXIT_SOFTWARE = 70;
 let clusters = 0;
 
-/** Ends everything it started, and removes its folder, when the test is over. */
+/** When the test finishes, the cluster's processes are killed and its directory is removed. */
 export async function createCluster(settings: Settings = {}): Promise<TestCluster> {
   const folder = await mkdtemp(join(tmpdir(), 'picketd-test-'));
   const cluster = folder.slice(-6);
   const daemons: { child: ChildProcess; node: string; log: () => string }[] = [];
-  // A loopback network of this process's own, a port of this cluster's own.
+  // Each test process has its own loopback network, and each cluster its own port.
   const network = `127.${1 + (process.pid % 120)}.${(process.pid >> 7) % 250}`;
   const port = 7000 + (clusters++ % 500);
   const config = `${folder}/cluster.xml`;
@@ -137,8 +137,8 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
       args.push('--boot-id-file', bootId);
       if (options.watchdog !== undefined) args.push('--watchdog', options.watchdog);
       const score = options.oomScore === undefined ? [] : ['choom', '-n', String(options.oomScore), '--'];
-      const [file = '', ...words] = [...AS_UNIT, ...score, options.picketd ?? PICKETD, ...args];
-      const child = spawn(file, words, {
+      const [file = '', ...commandArgs] = [...AS_UNIT, ...score, options.picketd ?? PICKETD, ...args];
+      const child = spawn(file, commandArgs, {
         env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin', ...options.env },
         stdio: ['ignore', 'pipe', 'pipe'],
       });
@@ -201,7 +201,7 @@ function follow(child: ChildProcess, node: string, socket: string): Daemon {
     signal: (name) => void child.kill(name),
     event(name, more = {}, deadline) {
       const wanted = Object.entries({ ...more, name });
-      // It tells also what earlier daemons of that node have seen.
+      // The daemon also returns the events of earlier daemons on that node.
       const fits = (event: ClusterEvent): boolean =>
         event.at >= began && wanted.every(([field, value]) => event[field as keyof ClusterEvent] === value);
       return awaitEvent(client, `${name} ${JSON.stringify(more)} on ${node}`, fits, deadline);
@@ -227,7 +227,7 @@ function follow(child: ChildProcess, node: string, socket: string): Daemon {
   return self;
 }
 
-/** The daemon must be there already. */
+/** The daemon must already be listening. */
 async function awaitEvent(
   client: ControlClient,
   what: string,
@@ -253,7 +253,7 @@ interface Living {
   readonly service: string;
 }
 
-/** Every process that an agent of that cluster has started and that lives (a zombie has no environment). */
+/** Returns the running processes that the cluster's agents started. Zombies have no environment and are omitted. */
 async function processesOf(cluster: string): Promise<readonly Living[]> {
   const found: Living[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
@@ -288,6 +288,6 @@ function killQuietly(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It ended meanwhile.
+    // The process has already exited.
   }
 }

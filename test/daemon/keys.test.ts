@@ -1,4 +1,4 @@
-/** Keys are changed while services run: no view ends, and a step that would cut a node off is refused. */
+/** Key rotation while services run keeps the view, and a step that would disconnect a node is rejected. */
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -9,7 +9,7 @@ import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 
 const run = promisify(execFile);
 
-/** Each node with a key file of its own, the same at first. */
+/** Starts two nodes with separate, initially identical key files. */
 async function pair(): Promise<{
   cluster: TestCluster;
   daemons: readonly [Daemon, Daemon];
@@ -21,7 +21,7 @@ async function pair(): Promise<{
   const keyOf = (node: string): string => `${cluster.folder}/key-${node}`;
   const text = await readFile(cluster.key, 'utf8');
   const daemons: Daemon[] = [];
-  // cluster.xml is the same on both, so its path is, too: read only when a daemon starts or is reloaded.
+  // Both nodes use the same key path. That works because a daemon reads the file only at startup and on reload.
   const takesItsOwn = async (node: string): Promise<void> =>
     writeFile(cluster.key, await readFile(keyOf(node), 'utf8'));
   for (const node of ['n1', 'n2']) {
@@ -46,7 +46,7 @@ async function rewrite(path: string, change: (lines: readonly string[]) => reado
   await writeFile(path, `${change(lines).join('\n')}\n`);
 }
 
-test('in three rounds: add, make it the first, remove the old one', async () => {
+test('rotates a key in three rounds: add it, move it to the top, and remove the old key', async () => {
   const { cluster, daemons, keyOf, reload, takesItsOwn } = await pair();
   const [n1, n2] = daemons;
   const epoch = (await n1.status()).view?.epoch;
@@ -56,24 +56,24 @@ test('in three rounds: add, make it the first, remove the old one', async () => 
   };
 
   await run('bin/picket', ['keygen', '--add', keyOf('n1')]);
-  // Too early: n2 could not read what n1 would send.
+  // This step is premature, because n2 could not authenticate messages from n1.
   await rewrite(keyOf('n1'), (lines) => lines.toReversed());
   expect(await reload(n1)).toMatchObject({
     ok: false,
-    problems: [expect.stringContaining('key 2 is to be used for sending, but n2 does not accept it yet')],
+    problems: [expect.stringContaining('key 2 would be used for sending, but n2 does not accept it yet')],
   });
   await rewrite(keyOf('n1'), (lines) => lines.toReversed());
   await writeFile(keyOf('n2'), await readFile(keyOf('n1'), 'utf8'));
   await reloadBoth();
 
   await rewrite(keyOf('n1'), (lines) => lines.toReversed());
-  // n2's next heartbeat tells that it knows the new key.
+  // The next heartbeat from n2 reports that it accepts the new key.
   await untilReloaded(reload, n1);
-  // Too early: n2 still sends with the old one.
+  // This step is premature, because n2 still sends with the old key.
   await rewrite(keyOf('n1'), ([first = '']) => [first]);
   expect(await reload(n1)).toMatchObject({
     ok: false,
-    problems: [expect.stringContaining('key 1 is to be removed, but n2 still sends with it')],
+    problems: [expect.stringContaining('key 1 would be removed, but n2 still sends with it')],
   });
   await rewrite(keyOf('n2'), (lines) => lines.toReversed());
   await untilReloaded(reload, n2);
@@ -82,19 +82,19 @@ test('in three rounds: add, make it the first, remove the old one', async () => 
   await rewrite(keyOf('n2'), ([first = '']) => [first]);
   await untilReloaded(reload, n2);
 
-  // Heartbeats are heard, and orders arrive.
+  // Heartbeats and commands still arrive.
   expect(await n1.client.service({ verb: 'restart', service: 'b' })).toMatchObject({ code: 'SUCCESS' });
   for (const daemon of daemons) {
-    const status = await daemon.statusWhere('the other is up', ({ nodes }) =>
+    const status = await daemon.statusWhere('the peer is up', ({ nodes }) =>
       nodes.every(({ peer }) => peer === 'self' || peer === 'up'),
     );
     expect(status.view?.epoch).toBe(epoch);
-    expect(daemon.log().filter(({ msg }) => msg.includes('refused'))).toEqual([]);
+    expect(daemon.log().filter(({ msg }) => /refus|reject/.test(msg))).toEqual([]);
   }
   expect(await cluster.processes('service:a')).toEqual(running.slice(0, 1));
   expect(await readFile(keyOf('n1'), 'utf8')).toMatch(/^2 [0-9a-f]{64}\n$/);
 
-  // A session under the new key alone: a daemon that starts again gets in.
+  // A restarted daemon can open a session and rejoin with only the new key.
   await takesItsOwn('n2');
   await run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon']);
   await n1.event('view.active', {}, 20_000);
@@ -102,20 +102,20 @@ test('in three rounds: add, make it the first, remove the old one', async () => 
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('a key file that cannot be used leaves the keys as they are', async () => {
+test('an unusable key file leaves the active keys unchanged', async () => {
   const { daemons, keyOf, reload } = await pair();
   await writeFile(keyOf('n1'), '1 tooshort\n');
   expect(await reload(daemons[0])).toMatchObject({
     ok: false,
-    message: 'the key file cannot be used; configuration and keys in use stay',
+    message: 'the key file is unusable; the active configuration and keys are unchanged',
     problems: [expect.stringContaining('the key is shorter than 32 characters')],
   });
 });
 
-/** Reloads until the others have told what makes it possible. */
+/** Retries the reload until the peers have reported the keys that allow it. */
 async function untilReloaded(
   reload: (daemon: Daemon) => Promise<ReloadResult>,
   daemon: Daemon,
 ): Promise<void> {
-  await until('the keys are taken up', async () => ((await reload(daemon)).ok ? true : undefined));
+  await until('the keys are accepted', async () => ((await reload(daemon)).ok ? true : undefined));
 }

@@ -1,4 +1,4 @@
-/** Real daemons and the BMC of a node that is late: the other one logs in, and leaves again when the node is back. */
+/** When a node is late, its peer logs in to the node's BMC, and logs out again when heartbeats resume. */
 import { expect, test } from 'vitest';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createCluster } from './harness.ts';
@@ -9,7 +9,7 @@ const SOON = { timeout: 10_000 };
 test.each([
   ['a member', 'n2'],
   ['the coordinator', 'n1'],
-])('%s is late', async (_, name) => {
+])('holds BMC sessions only while %s is late', async (_, name) => {
   const bmc = await smallBmc();
   const login = Object.entries(bmc.ipmi().attributes).map(([key, value]) => `${key}="${value}"`);
   const device = [

@@ -1,11 +1,11 @@
-/** What a bad disk does: a corrupt ledger, a lost start counter, a file system that is full while a node dies. */
+/** Disk failures: a corrupt ledger, a lost start counter, and a file system that is full when a node dies. */
 import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { PATIENT } from './settings.ts';
 
-/** SIGKILL, then a start within deadtime over what `spoil` left of the state folder. */
+/** Kills the daemon, lets `spoil` damage its state directory, and restarts the daemon within deadtime. */
 async function restart(
   cluster: TestCluster,
   killed: Daemon,
@@ -21,7 +21,7 @@ async function running(cluster: TestCluster): Promise<readonly string[]> {
   return [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
 }
 
-async function bothGoOn(daemons: readonly Daemon[]): Promise<void> {
+async function bothRecover(daemons: readonly Daemon[]): Promise<void> {
   for (const daemon of daemons) {
     await daemon.statusWhere('both are members and everything is started', ({ view, services }) => {
       return (
@@ -33,42 +33,42 @@ async function bothGoOn(daemons: readonly Daemon[]): Promise<void> {
 
 const SPOILERS: readonly (readonly [string, (ledger: string) => Promise<void>])[] = [
   ['overwritten', (ledger) => writeFile(ledger, Buffer.alloc(4096, 0xa5))],
-  ['cut off', (ledger) => truncate(ledger, 100)],
+  ['truncated', (ledger) => truncate(ledger, 100)],
   ['empty', (ledger) => truncate(ledger, 0)],
 ];
 
-test.each(SPOILERS)('a ledger file that is %s is kept aside, and costs no service', async (_what, spoil) => {
+test.each(SPOILERS)('a ledger that is %s is moved aside, and services keep running', async (_what, spoil) => {
   const cluster = await createCluster({ heartbeat: PATIENT });
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
-  let spoilt = Buffer.of();
+  let damaged = Buffer.of();
   const again = await restart(cluster, n1, async (state) => {
     await spoil(`${state}/ledger`);
-    spoilt = await readFile(`${state}/ledger`);
+    damaged = await readFile(`${state}/ledger`);
   });
-  await bothGoOn([again, n2]);
+  await bothRecover([again, n2]);
   expect(await running(cluster)).toEqual(before);
   expect(await cluster.shots()).toEqual([]);
   const state = cluster.state('n1');
   expect((await again.status()).warnings).toEqual([
-    `the ledger file ${state}/ledger was corrupt; it is kept as ${state}/ledger.corrupt.1`,
+    `the ledger file ${state}/ledger was corrupt and has been moved to ${state}/ledger.corrupt.1`,
   ]);
-  expect(await readFile(`${state}/ledger.corrupt.1`)).toEqual(spoilt);
+  expect(await readFile(`${state}/ledger.corrupt.1`)).toEqual(damaged);
   expect((await readdir(state)).sort()).toContain('ledger');
 });
 
-test.each(['n1', 'n2'] as const)('the lost start counter of %s costs no service', async (victim) => {
+test.each(['n1', 'n2'] as const)('services keep running if %s loses its start counter', async (victim) => {
   const cluster = await createCluster({ heartbeat: PATIENT });
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
   const [killed, other] = victim === 'n1' ? [n1, n2] : [n2, n1];
   const again = await restart(cluster, killed, (state) => writeFile(`${state}/starts`, '\u0000\u0000'));
-  await bothGoOn([again, other]);
+  await bothRecover([again, other]);
   expect(await running(cluster)).toEqual(before);
   expect(await cluster.shots()).toEqual([]);
 });
 
-test.skipIf(process.getuid?.() !== 0)('a full disk does not hold up a failover', async () => {
+test.skipIf(process.getuid?.() !== 0)('a full disk does not block a failover', async () => {
   const cluster = await createCluster();
   const state = `${cluster.folder}/small`;
   await mkdir(state);
@@ -90,7 +90,13 @@ test.skipIf(process.getuid?.() !== 0)('a full disk does not hold up a failover',
   expect(await cluster.processes('service:a')).toEqual(a);
   expect(await cluster.processes('service:b')).toEqual([expect.stringMatching(/^n1 /)]);
   await n1.statusWhere('the warning', ({ warnings }) =>
-    warnings.some((warning) => warning.startsWith(`the disk under ${state} is full: make room`)),
+    warnings.some((warning) =>
+      warning.startsWith(
+        `the disk that holds ${state} is full; n1 is fenced if it cannot write its state. Free up disk space`,
+      ),
+    ),
   );
-  expect(n1.log().filter(({ msg }) => /disk is full|events can not/.test(msg)).length).toBeLessThan(4);
+  expect(
+    n1.log().filter(({ msg }) => /disk is full|cannot write to the event file/.test(msg)).length,
+  ).toBeLessThan(4);
 });

@@ -1,4 +1,4 @@
-/** The longest cluster.xml that may be pushed, in a cluster that is being updated: the released version takes it, too. */
+/** In a half-upgraded cluster, the released version must accept the largest cluster.xml that can be pushed. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LONGEST_CONFIG } from '#src/config/size.ts';
@@ -6,7 +6,7 @@ import { installReleased } from '#test/released/install.ts';
 import { createCluster } from './harness.ts';
 import { PATIENT } from './settings.ts';
 
-test('a node of the released version follows a cluster.xml as long as one may be', async () => {
+test('a node with the released version applies a cluster.xml of the maximum size', async () => {
   const cluster = await createCluster({ heartbeat: PATIENT });
   installReleased(`${cluster.folder}/released`);
   const released = { picketd: `${cluster.folder}/released/bin/picketd` };
@@ -21,5 +21,5 @@ test('a node of the released version follows a cluster.xml as long as one may be
   expect(Buffer.byteLength(text)).toBe(LONGEST_CONFIG);
   const result = await n1.client.config.push({ text, who: 'alice on n1', why: '' });
   expect(result).toMatchObject({ ok: true });
-  await n2.statusWhere('it follows', ({ configVersion }) => configVersion === 99);
+  await n2.statusWhere('the new version is active', ({ configVersion }) => configVersion === 99);
 });

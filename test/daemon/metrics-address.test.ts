@@ -1,8 +1,8 @@
-/** Where metrics are served over TCP: what may be set, and what is said of anything else. */
+/** The valid TCP addresses for metrics, and the error message for invalid ones. */
 import { expect, test } from 'vitest';
 import { readMetricsAddress } from '#src/apps/daemon/metrics-address.ts';
 
-test('a port alone is for this host; others need an address', () => {
+test('a port without an address listens on loopback only', () => {
   expect(readMetricsAddress('')).toBeUndefined();
   expect(readMetricsAddress('9750')).toEqual({ host: '127.0.0.1', port: 9750 });
   expect(readMetricsAddress('10.0.0.1:9750')).toEqual({ host: '10.0.0.1', port: 9750 });
@@ -21,8 +21,8 @@ test.each([
   '10.0.0.1:',
   '10.0.0.1',
   '1\n2',
-])('%j is refused with an example', (text) => {
+])('rejects %j and shows examples', (text) => {
   const problem = readMetricsAddress(text);
-  expect(problem).toContain(`metrics are not served at ${JSON.stringify(text)}: `);
-  expect(problem).toContain('9750, 10.0.0.1:9750, [fd00::1]:9750');
+  expect(problem).toContain(`cannot serve metrics at ${JSON.stringify(text)}. `);
+  expect(problem).toContain('9750, 10.0.0.1:9750 or [fd00::1]:9750');
 });

@@ -1,4 +1,4 @@
-/** A real Prometheus, as in examples/monitoring, reads real daemons: when a node dies, it says so, and the dashboard's queries find something. */
+/** A real Prometheus with examples/monitoring scrapes real daemons. The alerts and dashboard queries must work. */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -17,13 +17,13 @@ const DASHBOARD = JSON.parse(readFileSync('examples/monitoring/picket-dashboard.
 };
 
 interface Prometheus {
-  /** Resolves with the samples of the query: their labels and value. */
+  /** Resolves with the labels and value of each sample. */
   query(text: string): Promise<readonly string[]>;
-  /** Resolves with the dashboard that it serves by itself. */
+  /** Resolves with the console page that Prometheus serves. */
   dashboard(): Promise<string>;
 }
 
-/** Looks twice a second, with the rules of the example. */
+/** Starts Prometheus with the example rules. It scrapes twice a second. */
 async function startPrometheus({ folder, address }: TestCluster): Promise<Prometheus> {
   const config = {
     global: { scrape_interval: '500ms', evaluation_interval: '500ms' },
@@ -68,7 +68,7 @@ async function startPrometheus({ folder, address }: TestCluster): Promise<Promet
   };
 }
 
-test('Prometheus reads both nodes, and tells when one dies', async ({ skip }) => {
+test('Prometheus scrapes both nodes and alerts when one dies', async ({ skip }) => {
   const missing = await prometheusMissing();
   skip(missing !== undefined, missing);
   const cluster = await createCluster();
@@ -106,10 +106,10 @@ test('Prometheus reads both nodes, and tells when one dies', async ({ skip }) =>
   expect(shown).toMatch(/Services started n1 2 Services not running none Last failover n2 delay /);
 });
 
-test('a setting that is wrong keeps no daemon from starting, and status says what it should be', async () => {
+test('the daemon starts with an invalid metrics address and shows a warning', async () => {
   const cluster = await createCluster();
   const daemon = await cluster.start('n1', { env: { PICKET_METRICS: 'yes' } });
   await daemon.statusWhere('the warning', ({ warnings }) =>
-    warnings.some((text) => text.startsWith('metrics are not served at "yes": ')),
+    warnings.some((text) => text.startsWith('cannot serve metrics at "yes". ')),
   );
 });

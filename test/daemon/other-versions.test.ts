@@ -1,4 +1,4 @@
-/** Both nodes go back to the released version, and forth: what operators said holds, and what a later one wrote hurts nobody. */
+/** Operator directives survive a downgrade and an upgrade, and state written by a newer version does no harm. */
 import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -10,7 +10,7 @@ import { createCluster, type StartOptions, type TestCluster } from './harness.ts
 
 const NODES = ['n1', 'n2'] as const;
 
-/** After a power cut. `fits`: of the first node. */
+/** Cuts the power of both nodes, starts them, and waits until `fits` accepts the service states on n1. */
 async function startBoth(
   cluster: TestCluster,
   options: StartOptions,
@@ -19,9 +19,12 @@ async function startBoth(
   for (const node of NODES) await cluster.cutPower(node);
   const [n1] = await Promise.all(NODES.map((node) => cluster.start(node, options)));
   if (n1 === undefined) throw new Error('no daemon');
-  const status = await n1.statusWhere('both are members, and their services are where they belong', (now) => {
-    return now.view?.members.length === 2 && fits(statesOf(now));
-  });
+  const status = await n1.statusWhere(
+    'both are members, and the services are in the expected states',
+    (now) => {
+      return now.view?.members.length === 2 && fits(statesOf(now));
+    },
+  );
   return [status, n1];
 }
 
@@ -29,7 +32,7 @@ function statesOf({ services }: StatusDocument): Readonly<Record<string, string>
   return Object.fromEntries(services.map(({ id, state }) => [id, state]));
 }
 
-/** As a later version might have left the ledger: a state and a field that nobody knows, and fields left out. */
+/** Rewrites the ledger as a newer version might: with an unknown state, an unknown field, and omitted fields. */
 function writeAsLater(path: string): void {
   const state = decode(readFileSync(path));
   if (state === undefined) throw new Error(`${path} is damaged`);
@@ -42,7 +45,7 @@ function writeAsLater(path: string): void {
   writeFileSync(path, encode({ ...state, records }));
 }
 
-test('a cluster goes back to the released version, and meets what a later one has written', async () => {
+test('a cluster survives a downgrade and a ledger written by a newer version', async () => {
   const cluster = await createCluster();
   installReleased(`${cluster.folder}/released`);
   const [first] = await cluster.startPair();
@@ -61,9 +64,7 @@ test('a cluster goes back to the released version, and meets what a later one ha
   const [status, n1] = await startBoth(cluster, { boot: 3 }, (states) => states['service:a'] === 'unknown');
   expect(statesOf(status)).toEqual({ 'service:a': 'unknown', 'service:b': 'disabled' });
   expect(status.nodes.map(({ version }) => version)).toEqual([VERSION, VERSION]);
-  expect(status.services[0]?.why).toMatch(
-    /^its state "quiescing" is known to a later version of Picket only/,
-  );
+  expect(status.services[0]?.why).toMatch(/^state "quiescing" requires a newer version of Picket/);
   expect(await n1.client.service({ verb: 'enable', service: 'service:b' })).toMatchObject({
     code: 'SUCCESS',
   });
@@ -76,7 +77,7 @@ test('a cluster goes back to the released version, and meets what a later one ha
   expect(await cluster.processes('service:a')).toHaveLength(1);
 });
 
-/** Picket as installed here, but as members its daemons say that they do something that nobody else has a word for. */
+/** Installs a copy of Picket whose members send a heartbeat state that the current version does not recognize. */
 function installLater(folder: string): void {
   cpSync(`${PICKET_HOME}/bin`, `${folder}/bin`, {
     recursive: true,
@@ -94,7 +95,7 @@ function installLater(folder: string): void {
   for (const [path, text] of found) writeFileSync(path, text.replace(states, later));
 }
 
-test('a member whose heartbeats say what only a later version knows is no dead one', async () => {
+test('a member whose heartbeats contain an unknown state is not declared dead', async () => {
   const slow = `trap "sleep 3; exit 0" TERM; while :; do sleep 0.1; done`;
   const cluster = await createCluster({
     rm: `<service name="b"><process name="b" command='${slow}'/></service>`,
@@ -103,7 +104,7 @@ test('a member whose heartbeats say what only a later version knows is no dead o
   const later = { picketd: `${cluster.folder}/later/bin/picketd` };
   const [n1] = await cluster.startPair(later, {});
   const { epoch } = (await n1.status()).view ?? {};
-  // Its stop takes longer than deadtime.
+  // Stopping the service takes longer than deadtime.
   expect(await n1.client.service({ verb: 'restart', service: 'service:b' })).toMatchObject({
     code: 'SUCCESS',
   });

@@ -1,11 +1,11 @@
-/** A pair that runs: the harness itself, and what everything else in this folder builds upon. */
+/** A basic failover. This also tests the harness that the other tests in this directory use. */
 import { stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { createCluster } from './harness.ts';
 
-test('each service runs once, where its domain wants it, and moves when its node loses its power', async () => {
+test('each service runs once, on its preferred node, and fails over when that node dies', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const log = `${dirname(cluster.socket('n1'))}/process/service.frozen.it.log`;
@@ -19,6 +19,6 @@ test('each service runs once, where its domain wants it, and moves when its node
   expect(await cluster.processes('service:a')).toEqual([a]);
   expect(await cluster.processes('service:b')).toEqual([expect.stringMatching(/^n1 /)]);
   expect(await cluster.shots()).toEqual(['off n2']);
-  await until('the long log is moved aside', () => stat(`${log}.1`).catch(() => undefined));
+  await until('the long log is rotated', () => stat(`${log}.1`).catch(() => undefined));
   expect((await stat(log)).size).toBe(0);
 });

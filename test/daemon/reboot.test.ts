@@ -1,11 +1,11 @@
-/** `picket reboot` with real daemons; the host's program is played, and a reboot is another boot id. */
+/** `picket reboot` with real daemons. systemctl is simulated, and a reboot is a change of the boot ID. */
 import { execFile } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { BIN } from '../cli/run-cli.ts';
 import { createCluster, type TestCluster } from './harness.ts';
 
-/** Plays systemctl: notes how it was asked, and ends so. */
+/** Installs a fake systemctl that records its arguments and then runs `end`. */
 async function systemctl(folder: string, end = 'exit 0'): Promise<Readonly<Record<string, string>>> {
   await mkdir(`${folder}/bin`, { recursive: true });
   await writeFile(`${folder}/bin/systemctl`, `#!/bin/sh\necho "$@" >> ${folder}/asked\n${end}\n`);
@@ -19,7 +19,7 @@ interface Ran {
   readonly stderr: string;
 }
 
-/** Typed at that node. */
+/** Runs `picket reboot` on the node `at`. */
 function reboot(cluster: TestCluster, at: string, node: string): Promise<Ran> {
   return new Promise((resolve) => {
     const args = ['--socket', cluster.socket(at), 'reboot', node, '--timeout', '60s'];
@@ -33,7 +33,7 @@ function asked(cluster: TestCluster): Promise<string> {
   return readFile(`${cluster.folder}/asked`, 'utf8').catch(() => '');
 }
 
-test('the node gives its services away, leaves, has its host rebooted, and is taken back', async () => {
+test('the node hands over its services, leaves, reboots and rejoins', async () => {
   const cluster = await createCluster();
   const env = await systemctl(cluster.folder);
   const [n1, n2] = await cluster.startPair({ env });
@@ -42,36 +42,36 @@ test('the node gives its services away, leaves, has its host rebooted, and is ta
   expect(await asked(cluster)).toBe('reboot\n');
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n2 /)]);
   const away = await n2.statusWhere('n1 has left', ({ nodes }) => nodes[0]?.standing === 'left');
-  expect(away.waits.map(({ what }) => what).join()).toMatch(/n1 reboots, as .+ asked/);
+  expect(away.waits.map(({ what }) => what).join()).toMatch(/n1 is rebooting \(requested by .+\)/);
   await cluster.start('n1', { env, boot: 2 });
   const { code, stdout, stderr } = await ran;
   expect(code, stderr).toBe(0);
-  expect(stdout).toMatch(/^n1 is back, and takes services again\n {2}service:a runs on n2\n/);
-  expect(stderr).toContain('n1 is empty: it leaves the cluster and reboots\n');
+  expect(stdout).toMatch(/^n1 has rejoined and can run services again\n {2}service:a is running on n2\n/);
+  expect(stderr).toContain('n1 has no services and is leaving the cluster to reboot\n');
   expect(await cluster.shots()).toEqual([]);
   const { nodes, waits } = await n2.status();
   expect(nodes[0]?.standby).toBeUndefined();
   expect(waits).toEqual([]);
 });
 
-test('said on the node itself: the command ends when the daemon does', async () => {
+test('on the rebooting node itself, the command exits when the daemon does', async () => {
   const cluster = await createCluster();
   const env = await systemctl(cluster.folder);
   const [n1] = await cluster.startPair({ env });
   const { code, stdout, stderr } = await reboot(cluster, 'n1', 'n1');
   expect(code, stderr).toBe(0);
-  expect(stdout).toBe('n1 goes down; it is back in service by itself: picket status\n');
+  expect(stdout).toBe('n1 is rebooting and will rejoin automatically. Check with: picket status\n');
   expect(await n1.ended).toBe(0);
   expect(await asked(cluster)).toBe('reboot\n');
 });
 
-test('a host that does not reboot: the node joins again, takes services, and all say why', async () => {
+test('if the reboot fails, the node rejoins, leaves standby, and the cause is reported', async () => {
   const cluster = await createCluster();
   const env = await systemctl(cluster.folder, 'echo "Failed to reboot: Access denied" >&2; exit 1');
   const [n1, n2] = await cluster.startPair({ env });
   const { code, stderr } = await reboot(cluster, 'n2', 'n1');
   expect(code).toBe(1);
-  expect(stderr).toContain('picket: n1 is not rebooted: ');
+  expect(stderr).toContain('picket: n1 could not be rebooted: ');
   const why = '"systemctl reboot" failed: Failed to reboot: Access denied';
   await n2.statusWhere('the reason', ({ nodes }) => nodes[0]?.reboot?.failed === why);
   await n1.statusWhere('both are members', ({ view, nodes }) => {

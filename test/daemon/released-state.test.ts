@@ -1,6 +1,6 @@
 /**
- * What both nodes of the released version had stored when they lost their power at once, opened by the version under test: all
- * of it holds. Each daemon has an /etc and a process table of its own, as the stored cluster.xml names files there.
+ * The current version must preserve everything that two released nodes had stored when both lost power.
+ * Each daemon has its own /etc and PID namespace, because the stored cluster.xml refers to files in /etc.
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
@@ -8,10 +8,10 @@ import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { createCluster, type Daemon, PICKETD, type TestCluster } from './harness.ts';
 
-/** Where the archive has the folders of a node. */
+/** The path prefix of each node in the archive. */
 const FOLDERS = { n1: '', n2: 'node2/' } as const;
 
-/** A program in place of picketd that runs it on a host of its own: SIGKILL of it ends everything there. */
+/** Writes a wrapper that runs picketd in its own namespaces. SIGKILL to the wrapper kills everything in them. */
 function hostOf(cluster: TestCluster, node: keyof typeof FOLDERS): string {
   const [host, program] = [`${cluster.folder}/host-${node}`, `${cluster.folder}/picketd-${node}`];
   const etc = `${cluster.folder}/saved/${FOLDERS[node]}etc`;
@@ -41,7 +41,7 @@ async function startBoth(cluster: TestCluster): Promise<readonly [Daemon, Daemon
 const stateOf = (cluster: TestCluster, node: keyof typeof FOLDERS): string =>
   `${cluster.folder}/saved/${FOLDERS[node]}var/lib/picket`;
 
-/** SERVICE -> STATE, for what the operators had said of each. */
+/** Maps each service name to its state, including whether it is frozen. */
 function states({ services }: StatusDocument): Readonly<Record<string, string>> {
   return Object.fromEntries(
     services.map(({ id, state, frozen }) => [
@@ -51,7 +51,7 @@ function states({ services }: StatusDocument): Readonly<Record<string, string>> 
   );
 }
 
-test.skipIf(process.getuid?.() !== 0)('a node opens what the released version has stored', async () => {
+test.skipIf(process.getuid?.() !== 0)('a node reads the state of the released version', async () => {
   const cluster = await createCluster();
   const saved = `${cluster.folder}/saved`;
   execFileSync('mkdir', [saved]);
@@ -59,9 +59,12 @@ test.skipIf(process.getuid?.() !== 0)('a node opens what the released version ha
   const before = readFileSync(`${stateOf(cluster, 'n1')}/events.jsonl`, 'utf8');
   const [n1, n2] = await startBoth(cluster);
 
-  const locked = await n1.statusWhere('both are members, all is looked at', ({ view, services }) => {
-    return view?.members.length === 2 && services.every(({ state }) => /^(stopped|disabled)$/.test(state));
-  });
+  const locked = await n1.statusWhere(
+    'both are members and all services are probed',
+    ({ view, services }) => {
+      return view?.members.length === 2 && services.every(({ state }) => /^(stopped|disabled)$/.test(state));
+    },
+  );
   expect(locked.view?.epoch).toBeGreaterThan(5);
   expect(locked.locked).toEqual({ who: 'root', since: 1_797_744_648_186 });
   expect(locked.nodes.map(({ standby }) => standby?.who)).toEqual([undefined, 'root']);

@@ -1,14 +1,14 @@
-/** SIGHUP and pushes with real daemons: a good cluster.xml is in force on both nodes, a bad one on neither. */
+/** SIGHUP and pushes with real daemons. A valid cluster.xml is applied on both nodes, an invalid one on neither. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { createCluster } from './harness.ts';
 import { DOMAINS, SERVICES } from './settings.ts';
 
-const KEPT = 'the configuration in use stays';
+const KEPT = 'the active configuration is unchanged';
 const sleeper = (name: string, seconds = 100_000): string =>
   `<process name="${name}" command="exec sleep ${seconds}"/>`;
 
-test('SIGHUP on one node: refused files change nothing, a good one is in force on both', async () => {
+test('SIGHUP on one node applies a valid file on both nodes, and a rejected file changes nothing', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const running = [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
@@ -24,7 +24,7 @@ test('SIGHUP on one node: refused files change nothing, a good one is in force o
   const heartbeat = 'keepalive="100ms" warntime="1s" deadtime="2s" initdead="8s"';
   await cluster.configure({ version: 2, heartbeat });
   n2.signal('SIGHUP');
-  const refused = await n2.logged('is refused, and used by no node');
+  const refused = await n2.logged('was rejected and is not used by any node');
   expect(refused).toMatchObject({
     level: 'error',
     problems: [
@@ -49,7 +49,7 @@ test('SIGHUP on one node: refused files change nothing, a good one is in force o
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('a push stops, starts and restarts what it touches and nothing else; both nodes remember it', async () => {
+test('a push affects only the changed resources, and both nodes record it in their history', async () => {
   const cluster = await createCluster();
   const other = `${cluster.folder}/n2.xml`;
   await writeFile(other, await readFile(cluster.config));
@@ -75,13 +75,13 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
 
   const result = await n2.client.config.push({ text, who: 'alice on n2', why: 'a test' });
   expect(result).toMatchObject({ ok: true, problems: [] });
-  expect(result.message).toMatch(/^version 2 \(\w{12}\) is in force on n1, n2$/);
+  expect(result.message).toMatch(/^version 2 \(\w{12}\) is active on n1, n2$/);
   expect(await cluster.processes('service:a')).toEqual([]);
   const all = await cluster.processes('service:b');
   expect(all).toHaveLength(2);
   expect(all).toContain(b);
   for (const daemon of [n1, n2]) {
-    await daemon.statusWhere('all follow', ({ services, waits }) => {
+    await daemon.statusWhere('the change is complete', ({ services, waits }) => {
       return waits.length === 0 && services.map(({ id }) => id).join() === 'service:b,service:c';
     });
     const [newest, before] = await daemon.client.config.history();
@@ -97,8 +97,10 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
   const after = n2.log().length;
   await n2.client.restart();
   await n2.logged('picketd is ready', after);
-  const { warnings } = await n2.statusWhere('it is back', ({ view }) => view?.members.length === 2);
-  expect(warnings).toEqual([expect.stringMatching(/n2\.xml on n2 is not used, version 2 \(\w+\) is: /)]);
+  const { warnings } = await n2.statusWhere('n2 has rejoined', ({ view }) => view?.members.length === 2);
+  expect(warnings).toEqual([
+    expect.stringMatching(/n2\.xml on n2 is ignored, and version 2 \(\w+\) remains active: /),
+  ]);
   expect((await n2.status()).configVersion).toBe(2);
   expect([...(await cluster.processes('service:b')), ...(await cluster.processes('service:c'))]).toEqual(
     running,
@@ -106,7 +108,7 @@ test('a push stops, starts and restarts what it touches and nothing else; both n
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('no password is lost by editing what config show prints, by a file that holds that, or by a restore', async () => {
+test('passwords survive a push or reload of the masked output of config show, and a restore', async () => {
   const cluster = await createCluster({ spoil: [['plug="n1"', 'plug="n1" passwd="s3cret"']] });
   const [n1, n2] = await cluster.startPair();
   const shown = (await n1.client.config.show()).text;
@@ -128,7 +130,7 @@ test('no password is lost by editing what config show prints, by a file that hol
     .replace('"2"', '"3"');
   expect(await n1.client.config.push({ text: stranger, name: 'new.xml', who, why: '' })).toMatchObject({
     ok: false,
-    problems: expect.arrayContaining([expect.stringMatching(/^new\.xml:\d+:\d+: error: .*passwd is hidden/)]),
+    problems: expect.arrayContaining([expect.stringMatching(/^new\.xml:\d+:\d+: error: .*passwd is masked/)]),
   });
 
   await writeFile(cluster.config, text);
@@ -137,7 +139,7 @@ test('no password is lost by editing what config show prints, by a file that hol
 
   expect(await n2.client.config.restore({ version: 1, who, why: '' })).toMatchObject({ ok: true });
   const { digest } = await n2.client.config.show(3);
-  await n1.statusWhere('it is in force', ({ configDigest }) => configDigest === digest);
+  await n1.statusWhere('the restored version is active', ({ configDigest }) => configDigest === digest);
   const first = shown.replace('***', 's3cret');
   await expect.poll(file).toBe(first.replace('config_version="1"', 'config_version="3"'));
 });

@@ -1,4 +1,4 @@
-/** `picket report` on a real pair: what a stranger finds in the archive, unpacked with the system's tar. */
+/** Verifies the contents of the archive that `picket report` creates on a real pair, using the system's tar. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { pretendedTools } from '#test/report/pretended-tools.ts';
 import { expectNoSecret, HARMLESS, KNOWN, LOG, xml } from '#test/report/secrets.ts';
 import { createCluster, type TestCluster } from './harness.ts';
 
-/** Each program prints what a careless one would; others need `cat` as it is. */
+/** Installs fake tools that all leak secrets. `cat` is unchanged because other programs need it. */
 function carelessTools(folder: string): string {
   writeFileSync(`${folder}/leak`, LOG);
   const script = `[ "$0" = "\${0%/cat}" ] || exec /bin/cat "$@"\n/bin/cat ${folder}/leak`;
@@ -25,7 +25,7 @@ function unpack(archive: string, into: string): { readonly top: string; readonly
 
 async function startWithSecrets(): Promise<{ readonly cluster: TestCluster; readonly path: string }> {
   const secrets = KNOWN.map((secret, index) => `passwd${index}="${xml(secret)}"`).join(' ');
-  // A dollar sign has a meaning in a replacement.
+  // A dollar sign is special in a replacement string.
   const device = `<fencedevice ${secrets} name="f-n1"`.replaceAll('$', '$$$$');
   const cluster = await createCluster({
     spoil: [['<fencedevice name="f-n1"', device]],
@@ -33,7 +33,7 @@ async function startWithSecrets(): Promise<{ readonly cluster: TestCluster; read
   return { cluster, path: carelessTools(cluster.folder) };
 }
 
-test('one archive holds both nodes and no secret; of a node that is down it says what to type there', async () => {
+test('the archive covers both nodes, contains no secrets, and shows the command for an offline node', async () => {
   const { cluster, path } = await startWithSecrets();
   const [, n2] = await cluster.startPair({ env: { PATH: path } });
   const report = (output: string) =>
@@ -60,22 +60,22 @@ test('one archive holds both nodes and no secret; of a node that is down it says
   }
   expect(readFileSync(`${top}/timeline.txt`, 'utf8')).toMatch(/\[n1 n2\] {2}service:a/);
 
-  expect(await report(first)).toMatchObject({ code: 1, stderr: expect.stringContaining('exists already') });
+  expect(await report(first)).toMatchObject({ code: 1, stderr: expect.stringContaining('already exists') });
   n2.signal('SIGKILL');
   await n2.ended;
   const second = await report(`${cluster.folder}/second.tar.gz`);
   expect(second).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/n2 is missing: .*picket report --local/),
+    stderr: expect.stringMatching(/no data from n2: .*picket report --local/),
   });
   const { top: half } = unpack(`${cluster.folder}/second.tar.gz`, `${cluster.folder}/half`);
   expect(readFileSync(`${half}/README.txt`, 'utf8')).toMatch(
-    /n2 {2}MISSING: .*\n\n.*no daemon:\n {2}picket report --local/,
+    /n2 {2}MISSING: .*\n\n.*does not require picketd:\n {2}picket report --local/,
   );
   expect(readdirSync(cluster.folder).filter((name) => name.startsWith('.'))).toEqual([]);
 });
 
-test('a node of the released version is named as missing, and a released daemon here is done without', async () => {
+test('a peer with the released version is reported as missing, and a released local daemon is not required', async () => {
   const { cluster, path } = await startWithSecrets();
   installReleased(`${cluster.folder}/released`);
   const env = { PATH: path };
@@ -88,14 +88,16 @@ test('a node of the released version is named as missing, and a released daemon 
   };
   expect(await report('n1')).toMatchObject({
     nodes: [{ node: 'n1' }],
-    missing: [{ node: 'n2', why: 'its Picket is of an older version, which gathers no report' }],
+    missing: [{ node: 'n2', why: 'it runs an older version of Picket that cannot collect reports' }],
   });
   expect(await report('n2')).toMatchObject({
     nodes: [{ node: 'n2' }],
     missing: [
       {
         node: 'n1',
-        why: expect.stringContaining("picketd of this host can't ask it: it is of an older version"),
+        why: expect.stringContaining(
+          'the local picketd cannot request its data: the running daemon is too old',
+        ),
       },
     ],
   });

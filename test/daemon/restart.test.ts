@@ -1,4 +1,4 @@
-/** The daemon restarts under running services: they keep their processes, and the other node waits instead of shooting. */
+/** When a daemon restarts, its services keep their processes, and the peer waits instead of fencing it. */
 import { execFile } from 'node:child_process';
 import { access, chmod, mkdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -14,7 +14,7 @@ async function everything(cluster: TestCluster): Promise<readonly string[]> {
 }
 
 test.each(['n1', 'n2'])(
-  'picket restart-daemon on %s: nothing that runs is touched, nobody is fenced',
+  'picket restart-daemon on %s keeps services running and fences no node',
   async (node) => {
     const cluster = await createCluster({ heartbeat: PATIENT });
     const [n1, n2] = await cluster.startPair();
@@ -24,7 +24,7 @@ test.each(['n1', 'n2'])(
     const before = (await other.status()).view?.epoch ?? 0;
     const past = await daemon.client.events(0);
     const { stdout } = await run('bin/picket', ['--socket', cluster.socket(node), 'restart-daemon']);
-    expect(stdout).toBe(`picketd on ${node} restarts; what runs goes on\n`);
+    expect(stdout).toBe(`picketd on ${node} is restarting; services keep running\n`);
     await daemon.logged('picketd is ready', daemon.log().length);
     const isWhole = (status: Awaited<ReturnType<Daemon['status']>>): boolean =>
       (status.view?.epoch ?? 0) > before && status.view?.members.length === 2;
@@ -34,12 +34,12 @@ test.each(['n1', 'n2'])(
     expect((await daemon.client.events(0)).slice(0, past.length)).toEqual(past);
     const events = await other.client.events(0);
     expect(events.filter(({ name }) => /lost|dead|fence\.s/.test(name))).toEqual([]);
-    const told = other.log().find(({ msg }) => msg.startsWith('a peer restarts its daemon'));
-    expect(told).toBeDefined();
+    const announced = other.log().find(({ msg }) => msg.startsWith('a peer is restarting its daemon'));
+    expect(announced).toBeDefined();
   },
 );
 
-/** Plays systemd: has a job of that type for picket.service, or none, and notes how it was asked. */
+/** Installs a fake systemctl that records its arguments and lists a job of that type, if any, for picket.service. */
 async function systemctl(folder: string, type?: string): Promise<Readonly<Record<string, string>>> {
   await mkdir(`${folder}/bin`, { recursive: true });
   const job = type === undefined ? '' : `echo " 4711 picket.service ${type} running"\n`;
@@ -49,7 +49,7 @@ async function systemctl(folder: string, type?: string): Promise<Readonly<Record
   return { PATH: `${folder}/bin:${process.env['PATH']}`, PICKET_UNIT: 'picket.service' };
 }
 
-test('systemctl restart: SIGTERM ends the daemon at once, and the other waits longer than deadtime', async () => {
+test('systemctl restart: the daemon exits immediately on SIGTERM, and the peer waits beyond deadtime', async () => {
   const cluster = await createCluster();
   const env = await systemctl(cluster.folder, 'restart');
   const [n1, n2] = await cluster.startPair({ env });
@@ -59,14 +59,16 @@ test('systemctl restart: SIGTERM ends the daemon at once, and the other waits lo
   expect(await readFile(`${cluster.folder}/asked`, 'utf8')).toBe(
     '--no-pager --no-legend --plain --full list-jobs picket.service\n',
   );
-  const waiting = await n1.statusWhere('n2 is silent for twice deadtime', ({ nodes }) => {
+  const waiting = await n1.statusWhere('n2 sends no heartbeat for twice deadtime', ({ nodes }) => {
     return (nodes[1]?.links[0]?.silentFor ?? 0) > 4_000;
   });
-  expect(waiting.waits.map(({ what }) => what)).toEqual(['n2 restarts its daemon; what runs there goes on']);
+  expect(waiting.waits.map(({ what }) => what)).toEqual([
+    'n2 is restarting its daemon; its services keep running',
+  ]);
   expect(waiting.view?.members).toEqual(['n1', 'n2']);
   const again = await cluster.start('n2', { env });
   await again.statusWhere('both are members', ({ view }) => view?.members.length === 2);
-  await n1.statusWhere('nothing is waited for', ({ view, waits }) => {
+  await n1.statusWhere('no waits remain', ({ view, waits }) => {
     return view?.members.length === 2 && waits.length === 0;
   });
   expect(await everything(cluster)).toEqual(running);
@@ -87,14 +89,14 @@ test('systemctl stop: the same signal makes the node leave', async () => {
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('a start that systemd ends because it takes too long touches nothing that runs', async () => {
+test('services keep running when systemd aborts a slow daemon start', async () => {
   const cluster = await createCluster();
   const { folder } = cluster;
   const slow = `#!/bin/sh
 case $1 in
   start) touch ${folder}/up ;;
   stop) rm -f ${folder}/up ;;
-  status) while [ -e ${folder}/hangs ]; do touch ${folder}/looks; sleep 0.1; done; [ -e ${folder}/up ] || exit 3 ;;
+  status) while [ -e ${folder}/hangs ]; do touch ${folder}/probed; sleep 0.1; done; [ -e ${folder}/up ] || exit 3 ;;
 esac
 `;
   await writeFile(`${folder}/slow`, slow, { mode: 0o755 });
@@ -107,8 +109,8 @@ esac
   await n2.ended;
   await writeFile(`${folder}/hangs`, '');
   const late = await cluster.start('n2', { env });
-  await until('its first look', () =>
-    access(`${folder}/looks`).then(
+  await until('the first probe', () =>
+    access(`${folder}/probed`).then(
       () => true,
       () => undefined,
     ),

@@ -1,18 +1,18 @@
-/** cluster.xml of test/daemon: two nodes, services that are plain processes, one fence device each. */
+/** The cluster.xml of test/daemon: two nodes with one fence device each, and services that are plain processes. */
 
 export interface Settings {
   readonly version?: number;
-  /** Instead of the agent of fence-agent.ts. */
+  /** Overrides the agent from fence-agent.ts. */
   readonly fence?: string;
   readonly fenceTimeout?: string;
   /** Attributes of <fence_daemon>. */
   readonly fencing?: string;
-  /** Inside <rm>; by default service a prefers n1 and service b prefers n2. */
+  /** The content of <rm>. By default, service a prefers n1 and service b prefers n2. */
   readonly rm?: string;
   /** Attributes of <rm>. */
   readonly rmAttributes?: string;
   readonly heartbeat?: string;
-  /** Replaces text of the finished file, to spoil it. */
+  /** Text replacements in the generated file, for example to make it invalid. */
   readonly spoil?: readonly (readonly [from: string | RegExp, to: string])[];
 }
 
@@ -24,9 +24,9 @@ interface Place {
   readonly addressOf: (node: string) => string;
 }
 
-/** For a daemon that is killed and has to be back within deadtime, also where starting it takes seconds. */
+/** Lets a killed daemon restart within deadtime, even if its startup takes several seconds. */
 export const PATIENT = 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"';
-/** Deadtime well above what a busy machine makes a healthy daemon wait. */
+/** The deadtime is well above the delays that a healthy daemon experiences on a busy machine. */
 const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="2s" initdead="8s"';
 
 export const DOMAINS = `<failoverdomains>

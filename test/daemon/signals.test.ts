@@ -1,4 +1,4 @@
-/** SIGTERM, also of the last node, and SIGKILL with a quick restart: what runs where afterwards, and who is fenced. */
+/** Verifies where services run, and that no node is fenced, after SIGTERM or after SIGKILL and a quick restart. */
 import { chmod, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,7 +7,7 @@ import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';
 import { DOMAINS, PATIENT, SERVICES } from './settings.ts';
 
-test('SIGTERM moves the services away and ends with 0; the last one stops them', async () => {
+test('SIGTERM moves the services and exits with 0, and the last node stops them', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
@@ -32,7 +32,7 @@ test('SIGTERM moves the services away and ends with 0; the last one stops them',
   for (const daemon of [n1, n2]) expect(daemon.log().filter(({ level }) => level !== 'info')).toEqual([]);
 });
 
-test('SIGTERM of the survivor of a confirmed node, with services disabled and failed', async () => {
+test('SIGTERM stops the survivor after confirm-down, even with disabled and failed services', async () => {
   const rm = `${SERVICES}<service name="c"><process name="c" command="exit 3"/></service>`;
   const cluster = await createCluster({ rm });
   const n1 = await cluster.start('n1');
@@ -51,7 +51,7 @@ test('SIGTERM of the survivor of a confirmed node, with services disabled and fa
   expect(await n1.client.service({ verb: 'disable', service: 'service:a' })).toMatchObject({
     code: 'SUCCESS',
   });
-  await n1.statusWhere('c is given up', ({ services }) =>
+  await n1.statusWhere('c is no longer retried', ({ services }) =>
     services.some(({ id, state }) => id === 'service:c' && state === 'stopped'),
   );
   n1.signal('SIGTERM');
@@ -59,7 +59,7 @@ test('SIGTERM of the survivor of a confirmed node, with services disabled and fa
   expect(await cluster.processes('service:b')).toEqual([]);
 });
 
-test('SIGTERM waits while a service cannot be stopped, and is carried out once an operator has mended that', async () => {
+test('SIGTERM waits while a service cannot be stopped, and completes once an operator has fixed it', async () => {
   const agent = `/usr/lib/ocf/resource.d/picket-test-${process.pid}/Sticky`;
   const cluster = await createCluster({
     rm: `${DOMAINS}
@@ -72,7 +72,7 @@ test('SIGTERM waits while a service cannot be stopped, and is carried out once a
   await chmod(agent, 0o755);
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGTERM');
-  const refused = await n2.logged('this node may not leave');
+  const refused = await n2.logged('this node cannot leave yet');
   expect(refused).toMatchObject({ level: 'error', reason: expect.stringContaining('service:s') });
   expect(refused['reason']).toContain('it is glued');
   const { view } = await n1.statusWhere('the failed service', ({ services }) =>
@@ -80,7 +80,7 @@ test('SIGTERM waits while a service cannot be stopped, and is carried out once a
   );
   expect(view?.members).toEqual(['n1', 'n2']);
 
-  // Stopped by hand: `disable` looks whether anything of it still runs.
+  // Simulate a manual stop. `disable` then probes whether any part of the service is still running.
   await writeFile(`${cluster.folder}/loose`, '');
   await rm(`${cluster.folder}/started`);
   expect(await n2.client.service({ verb: 'disable', service: 'service:s' })).toMatchObject({
@@ -91,7 +91,7 @@ test('SIGTERM waits while a service cannot be stopped, and is carried out once a
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n1 /)]);
 });
 
-/** Starts; stops only when the file `loose` is there. */
+/** An OCF agent whose stop action fails unless the file `loose` exists. */
 function stickyAgent(folder: string): string {
   return `#!/bin/sh
 case $1 in
@@ -104,7 +104,7 @@ esac
 }
 
 test.each(['n1', 'n2'] as const)(
-  'SIGKILL of %s and a restart within deadtime costs nothing',
+  'services keep running if %s is killed and restarts within deadtime',
   async (victim) => {
     const cluster = await createCluster({ heartbeat: PATIENT });
     const [n1, n2] = await cluster.startPair();
@@ -127,18 +127,18 @@ test.each(['n1', 'n2'] as const)(
   },
 );
 
-test('a daemon that dies over a change which it was to store has until deadtime to come back', async () => {
+test('a daemon that dies while a change is being replicated has until deadtime to restart', async () => {
   const cluster = await createCluster({ heartbeat: PATIENT });
   const [n1, n2] = await cluster.startPair();
   const running = [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
   n2.signal('SIGSTOP');
   const frozen = n1.client.service({ verb: 'freeze', service: 'service:a' });
-  await until('the change is on its way', async () =>
+  await until('the change is being replicated', async () =>
     (await readFile(`${cluster.state('n1')}/ledger`, 'utf8')).includes('"frozen":true') ? true : undefined,
   );
   n2.signal('SIGKILL');
   await n2.ended;
-  await n1.logged('a change could not be stored by all members');
+  await n1.logged('failed to replicate a change to all members');
   const again = await cluster.start('n2');
   for (const daemon of [n1, again]) {
     await daemon.statusWhere(

@@ -1,4 +1,4 @@
-/** The thread behind status.sock: what keeps it from its socket is tried again, costs nothing meanwhile, and passes. */
+/** The thread that serves status.sock retries until it can create its socket, without leaking resources. */
 import { readdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { until } from '#test/lab/until.ts';
 
 const threads = (): number => readdirSync('/proc/self/task').length;
 
-test('a socket that can not be made leaves no threads behind, and is there as soon as it can', async () => {
+test('retries creating the socket until it succeeds, without leaking threads', async () => {
   const real = createClock();
   // The pause between attempts is shortened, but not the time that the thread has to close its socket.
   const clock: Clock = { ...real, after: (delay, call) => real.after(delay > 1_000 ? delay : 20, call) };

@@ -1,4 +1,4 @@
-/** What comes in without the cluster's key: garbage, recordings, a node with another key. Nothing changes by it. */
+/** Traffic without the cluster key has no effect: garbage, replayed datagrams, or a node with a different key. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ async function running(cluster: TestCluster): Promise<readonly string[]> {
   return [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
 }
 
-/** Sends from the address `from`, in portions that a socket's buffer takes. */
+/** Sends from the address `from`, one datagram at a time so that the socket buffer does not overflow. */
 async function throwDatagrams(
   cluster: TestCluster,
   from: string,
@@ -40,7 +40,7 @@ async function throwGarbage(cluster: TestCluster): Promise<void> {
   }
 }
 
-/** Opens sessions that say nothing, say garbage, or end at once; they stay open until the test is over. */
+/** Opens sessions that send nothing, send garbage, or close immediately. The first two kinds stay open. */
 async function openSessions(cluster: TestCluster): Promise<void> {
   const sockets: Socket[] = [];
   onTestFinished(() => sockets.forEach((socket) => void socket.destroy()));
@@ -56,16 +56,16 @@ async function openSessions(cluster: TestCluster): Promise<void> {
   }
 }
 
-/** Nothing but complaints, and few of them, since the line `from` of the log. */
+/** Asserts that the log, starting at index `from`, contains at most two rejections and nothing else. */
 function expectQuietSince(daemon: Daemon, from: number): void {
   const lines = daemon.log().slice(from);
   expect(lines.map(({ msg }) => msg)).toEqual(
-    lines.map(() => expect.stringContaining('not sealed with the key')),
+    lines.map(() => expect.stringContaining('not authenticated with the cluster key')),
   );
   expect(lines.length).toBeLessThanOrEqual(2);
 }
 
-test('garbage on the ports of a running pair: two lines of the log, and nothing else', async () => {
+test('garbage on the ports of a running pair causes only two log lines', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
@@ -73,9 +73,9 @@ test('garbage on the ports of a running pair: two lines of the log, and nothing 
   const lines = [n1.log().length, n2.log().length] as const;
   await openSessions(cluster);
   await throwGarbage(cluster);
-  await n1.logged('datagrams from an address that is not in cluster.xml are refused', lines[0]);
-  await n2.logged('datagrams from node 1 are refused', lines[1]);
-  // Commands and sessions work all the while.
+  await n1.logged('rejecting datagrams from an address that is not in cluster.xml', lines[0]);
+  await n2.logged('rejecting datagrams from node 1', lines[1]);
+  // Commands and sessions keep working.
   expect(await n2.client.service({ verb: 'freeze', service: 'service:a' })).toMatchObject({
     code: 'SUCCESS',
   });
@@ -94,7 +94,7 @@ test('garbage on the ports of a running pair: two lines of the log, and nothing 
   }
 });
 
-/** Prints each datagram to the port, in hex, one a line; the kernel shows both directions on the loopback. */
+/** Prints each datagram sent to the port as a line of hex. On loopback, the kernel shows both directions. */
 const SNIFFER = `
 import socket, struct, sys
 port = int(sys.argv[1])
@@ -139,7 +139,7 @@ test.skipIf(process.getuid?.() !== 0)(
     };
     const lines = [n1.log().length, n2.log().length] as const;
     for (let round = 0; round < 5; round++) await replay();
-    await n1.logged('datagrams from node 2 are refused');
+    await n1.logged('rejecting datagrams from node 2');
     expect(await running(cluster)).toEqual(before);
     expectQuietSince(n1, lines[0]);
     expectQuietSince(n2, lines[1]);
@@ -149,7 +149,7 @@ test.skipIf(process.getuid?.() !== 0)(
     const replaying = (async () => {
       while (!over) {
         await replay();
-        // Sending alone never lets the event loop turn.
+        // Without a pause, sending would starve the event loop.
         await setTimeout(10);
       }
     })();
@@ -164,7 +164,7 @@ test.skipIf(process.getuid?.() !== 0)(
   },
 );
 
-test('a daemon with another key never joins, and both sides say why', async () => {
+test('a daemon with a different key never joins, and both nodes report why', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGTERM');
@@ -176,21 +176,21 @@ test('a daemon with another key never joins, and both sides say why', async () =
   await writeFile(otherKey, `1 ${'f'.repeat(64)}\n`, { mode: 0o600 });
   const otherConfig = `${cluster.folder}/other.xml`;
   const xml = await readFile(cluster.config, 'utf8');
-  // Its initdead is over within the test: it must do nothing then, either.
+  // Its initdead expires during the test, and it must still take no action.
   await writeFile(otherConfig, xml.replace(cluster.key, otherKey).replace('initdead="8s"', 'initdead="2s"'));
-  // Without a memory: a version that was in force would go before its file.
+  // It needs an empty state directory, because a stored version would take precedence over its file.
   const stranger = await cluster.start('n2', { config: otherConfig, state: `${cluster.folder}/other-state` });
   const reason =
-    'its datagrams are not sealed with our key: compare the key files and the name of the cluster on both nodes';
+    "its datagrams are not authenticated with this node's key; compare the key files and the cluster name on both nodes";
   const fits = (peer: string) => (status: Awaited<ReturnType<Daemon['status']>>) =>
     status.nodes.some(({ name, links }) => name === peer && links[0]?.reason === reason);
-  await stranger.statusWhere('why it hears nobody', fits('n1'));
-  await n1.statusWhere('why n2 is not heard', fits('n2'));
+  await stranger.statusWhere('the reason for missing heartbeats from n1', fits('n1'));
+  await n1.statusWhere('the reason for missing heartbeats from n2', fits('n2'));
   const { waits, state } = await stranger.statusWhere(
     'initdead is over',
     ({ waits: [wait] }) =>
       wait?.until === null &&
-      wait.what.includes('n1 is alive, but has another key file or cluster name than n2'),
+      wait.what.includes('n1 is alive, but has a different key file or cluster name than n2'),
   );
   expect(state).toBe('joining');
   expect(waits[0]?.ends).not.toContain('confirm-down');

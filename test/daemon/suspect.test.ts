@@ -1,15 +1,15 @@
-/** A daemon that ends without a word is noticed by its own kernel's answer, long before deadtime. */
+/** When a daemon dies, its host reports the closed port, so the peer detects the failure long before deadtime. */
 import { expect, test } from 'vitest';
 import { createCluster } from './harness.ts';
 
 const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="20s" initdead="20s"';
 
-test('it is suspect at once, and death is still declared by deadtime alone', async () => {
+test('a killed daemon is suspect immediately, but is not declared dead before deadtime', async () => {
   const cluster = await createCluster({ heartbeat: HEARTBEAT });
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGKILL');
   const suspect = await n1.event('peer.suspect', { node: 'n2' });
-  expect(suspect.message).toBe('n2 is suspect: its host answers that no picketd listens there');
+  expect(suspect.message).toBe('n2 is suspect: its host is reachable, but picketd is not listening');
   expect(suspect.data?.['silentFor']).toBeLessThan(20_000);
   expect((await n1.status()).nodes[1]?.peer).toBe('late');
   const again = await cluster.start('n2');
@@ -17,7 +17,7 @@ test('it is suspect at once, and death is still declared by deadtime alone', asy
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('with fast_death it is fenced without waiting for deadtime', async () => {
+test('with fast_death, the node is fenced without waiting for deadtime', async () => {
   const cluster = await createCluster({ heartbeat: `${HEARTBEAT} fast_death="yes"` });
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGKILL');

@@ -1,11 +1,11 @@
-/** What systemd gets to hear, from which process, and what picket.service asks of it. */
+/** Verifies the notifications that systemd receives, the process that sends them, and the unit files. */
 import { execFileSync, spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { createCluster } from './harness.ts';
 
-/** Plays systemd: prints the sender's pid, as the kernel vouches for it, and the message, one line each. */
+/** Simulates systemd. Prints one line per message, with the sender's PID as reported by the kernel. */
 const RECEIVER = `
 import os, socket, struct, sys
 box = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -20,8 +20,8 @@ while True:
 
 interface Receiver {
   readonly socket: string;
-  /** As `PID MESSAGE`. */
-  heard(): readonly string[];
+  /** The messages received so far, as `PID MESSAGE`. */
+  messages(): readonly string[];
 }
 
 async function receiver(folder: string): Promise<Receiver> {
@@ -32,9 +32,9 @@ async function receiver(folder: string): Promise<Receiver> {
   child.stdout.on('data', (data: Buffer) => {
     text += data.toString();
   });
-  const heard = (): readonly string[] => text.split('\n').slice(0, -1);
-  await until('the receiver', () => heard()[0]);
-  return { socket, heard: () => heard().slice(1) };
+  const messages = (): readonly string[] => text.split('\n').slice(0, -1);
+  await until('the receiver', () => messages()[0]);
+  return { socket, messages: () => messages().slice(1) };
 }
 
 function works(file: string, ...args: readonly string[]): boolean {
@@ -49,41 +49,43 @@ function works(file: string, ...args: readonly string[]): boolean {
 const isRoot = process.getuid?.() === 0;
 
 test.skipIf(!isRoot)(
-  'readiness, status, watchdog, reload and stop arrive, in the name of the daemon',
+  'systemd receives the ready, status, watchdog, reload and stop notifications from the PID of the daemon',
   async () => {
     const cluster = await createCluster();
     const systemd = await receiver(cluster.folder);
     const n1 = await cluster.start('n1', { env: { NOTIFY_SOCKET: systemd.socket, WATCHDOG_USEC: '300000' } });
-    const hears = (what: string): Promise<string> =>
+    const receives = (what: string): Promise<string> =>
       until(
         what,
-        () => systemd.heard().find((line) => line.includes(what)),
+        () => systemd.messages().find((line) => line.includes(what)),
         20_000,
-        () => systemd.heard().join('\n'),
+        () => systemd.messages().join('\n'),
       );
-    await hears('READY=1');
-    await hears('STATUS=joining; 0 of 2 services here; waiting for n2 before anything is started');
+    await receives('READY=1');
+    expect(await receives('STATUS=joining; 0 of 2 services here; waiting for n2 to join')).toContain(
+      '; no services are started',
+    );
     await cluster.start('n2');
-    await hears('STATUS=2 members, coordinator n1; 1 of 2 services here');
-    await until('three beats', () =>
-      systemd.heard().filter((line) => line.includes('WATCHDOG=1')).length > 2 ? true : undefined,
+    await receives('STATUS=2 members, coordinator n1; 1 of 2 services here');
+    await until('three watchdog pings', () =>
+      systemd.messages().filter((line) => line.includes('WATCHDOG=1')).length > 2 ? true : undefined,
     );
     n1.signal('SIGHUP');
-    expect(await hears('RELOADING=1')).toMatch(/MONOTONIC_USEC=\d+$/);
+    expect(await receives('RELOADING=1')).toMatch(/MONOTONIC_USEC=\d+$/);
     await until('READY=1 after the reload', () => {
-      const heard = systemd.heard();
-      return heard
-        .slice(heard.findIndex((line) => line.includes('RELOADING')))
+      const messages = systemd.messages();
+      return messages
+        .slice(messages.findIndex((line) => line.includes('RELOADING')))
         .find((line) => line.includes('READY=1'));
     });
     n1.signal('SIGTERM');
-    await hears('STOPPING=1');
+    await receives('STOPPING=1');
     expect(await n1.ended).toBe(0);
-    expect(new Set(systemd.heard().map((line) => Number.parseInt(line, 10)))).toEqual(new Set([n1.pid]));
+    expect(new Set(systemd.messages().map((line) => Number.parseInt(line, 10)))).toEqual(new Set([n1.pid]));
   },
 );
 
-test('what the daemon starts does not hear of systemd', async () => {
+test('services do not inherit NOTIFY_SOCKET', async () => {
   const cluster = await createCluster();
   const systemd = await receiver(cluster.folder);
   await cluster.startPair({ env: { NOTIFY_SOCKET: systemd.socket } });
@@ -94,7 +96,7 @@ test('what the daemon starts does not hear of systemd', async () => {
 test
   .skipIf(!works('systemd-analyze', '--version'))
   .each(['picket.service', 'picket-shutdown.service', 'picket-web.service', 'picket-witness.service'])(
-  '%s is a unit that systemd takes without a word',
+  'systemd-analyze verifies %s without warnings',
   async (name) => {
     const cluster = await createCluster();
     const unit = await readFile(`packaging/${name}`, 'utf8');

@@ -1,4 +1,4 @@
-/** <unfence>: a node that has booted gives itself its disks back before it takes services, and says so while it can't. */
+/** After a boot, a node with <unfence> restores its storage access before it runs services, and reports failures. */
 
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { SERVICES, type Settings } from './settings.ts';
 
 const run = promisify(execFile);
 
-/** A storage agent: `works`, or refuses; it notes what it was asked, and whether the secret came with it. */
+/** Installs a storage fence agent that succeeds or fails, and records each call and the password it received. */
 async function san(cluster: TestCluster, mode: 'works' | 'refuses'): Promise<Settings> {
   const { folder } = cluster;
   const script = `#!/bin/bash
@@ -48,7 +48,7 @@ async function calls({ folder }: TestCluster): Promise<readonly string[]> {
 
 const ON_ONCE = ['on n1 lun1 hush argv 0', 'status n1 lun1 hush argv 0'];
 
-test('once in each boot, before anything starts there', async () => {
+test('a node unfences itself once per boot, before it starts services', async () => {
   const cluster = await createCluster();
   await cluster.configure(await san(cluster, 'works'));
   const [n1, n2] = await cluster.startPair();
@@ -69,18 +69,18 @@ test('once in each boot, before anything starts there', async () => {
   await n1.logged('picketd is ready', before);
   await n1.statusWhere('a view of both again', ({ view }) => view?.members.length === 2);
   const { waits } = await n1.status();
-  expect(waits.filter(({ what }) => what.includes('its fence took'))).toEqual([]);
+  expect(waits.filter(({ what }) => what.includes('is unfencing itself'))).toEqual([]);
   expect(await calls(cluster)).toEqual(ON_ONCE);
 
   await cluster.cutPower('n1');
   await n2.event('fence.succeeded', { node: 'n1' });
   const again = await cluster.start('n1', { boot: 2 });
-  await again.statusWhere('it answers', () => true);
+  await again.statusWhere('the daemon responds', () => true);
   await again.event('unfence.succeeded');
   expect(await calls(cluster)).toEqual([...ON_ONCE, ...ON_ONCE]);
 });
 
-test('while it fails the node is a member without services, status says why, and it goes on by itself', async () => {
+test('while unfencing fails, the node is a member without services, reports why, and retries', async () => {
   const cluster = await createCluster();
   const only = '<failoverdomain name="only" restricted="1"><failoverdomainnode name="n1"/></failoverdomain>';
   const rm = `${SERVICES.replace('</failoverdomains>', `${only}</failoverdomains>`)}
@@ -88,21 +88,19 @@ test('while it fails the node is a member without services, status says why, and
   await cluster.configure({ ...(await san(cluster, 'refuses')), rm });
   const n1 = await cluster.start('n1');
   const n2 = await cluster.start('n2');
-  await Promise.all([n1, n2].map((one) => one.statusWhere('it answers', () => true)));
+  await Promise.all([n1, n2].map((one) => one.statusWhere('the daemon responds', () => true)));
   const failed = await n1.event('unfence.failed');
-  expect(failed.message).toBe(
-    "n1 can't give itself back what its fence took (san): san: no such reservation [exit code 1]",
-  );
-  const { waits, view } = await n1.statusWhere('it was tried again', ({ waits: all }) =>
+  expect(failed.message).toBe('cannot unfence n1 (san): san: no such reservation [exit code 1]');
+  const { waits, view } = await n1.statusWhere('unfencing was retried', ({ waits: all }) =>
     all.some(({ what }) =>
-      what.includes('failed twice: san: no such reservation [exit code 1]; next try in'),
+      what.includes('failed twice: san: no such reservation [exit code 1]; next attempt in'),
     ),
   );
   expect(view?.members).toEqual(['n1', 'n2']);
-  expect(waits.find(({ what }) => what.includes('its fence took'))?.ends).toContain(
-    'no service starts on it',
+  expect(waits.find(({ what }) => what.includes('is unfencing itself'))?.what).toContain(
+    'no services start on n1',
   );
-  await n2.statusWhere('what may run there runs on n2', ({ services }) =>
+  await n2.statusWhere('a and b run on n2', ({ services }) =>
     ['service:a', 'service:b'].every((id) =>
       services.some((one) => one.id === id && one.state === 'started' && one.owner === 'n2'),
     ),

@@ -1,4 +1,4 @@
-/** A real daemon and its watchdog, for which a plain file stands: each byte is a feeding, V the word that stops it. */
+/** A regular file acts as the watchdog of a real daemon. Each byte feeds the watchdog, and V disarms it. */
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -10,13 +10,13 @@ const run = promisify(execFile);
 
 interface Guarded extends TestCluster {
   readonly device: string;
-  /** What has been written to it so far. */
+  /** Returns everything written to the device so far. */
   fed(): Promise<string>;
-  /** Resolves when it has been fed so often since now. */
+  /** Resolves when the watchdog has been fed `more` additional times. */
   feedings(more: number): Promise<void>;
 }
 
-/** `cman`: attributes of <cman>. n1 is started with the file; n2 has no device, so its watchdog can't be armed. */
+/** `cman` holds attributes of <cman>. Only n1 gets the file, so the watchdog of n2 cannot be armed. */
 async function guarded(cman = ''): Promise<Guarded> {
   const cluster = await createCluster();
   const device = `${cluster.folder}/watchdog`;
@@ -31,25 +31,25 @@ async function guarded(cman = ''): Promise<Guarded> {
   return { ...cluster, device, fed, feedings };
 }
 
-test('it is fed while the daemon is well, not while that stands still, and shown in status', async () => {
+test('the watchdog is shown in the status, and is fed except while the daemon is stalled', async () => {
   const cluster = await guarded();
   const n1 = await cluster.start('n1', { watchdog: cluster.device });
   const n2 = await cluster.start('n2');
   await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
   await cluster.feedings(5);
   const status = await n1.statusWhere(
-    'n2 has told of its own',
+    'n2 has reported its watchdog',
     ({ nodes }) => nodes[1]?.watchdog !== undefined,
   );
   expect(status.nodes[0]?.watchdog).toMatchObject({ armed: true, timeout: 40_000, why: '' });
-  expect(status.warnings).toContain(`the watchdog is a plain file: it resets nothing by itself`);
+  expect(status.warnings).toContain('the watchdog is a regular file, so it cannot reset this node');
   n1.signal('SIGSTOP');
-  // It has certainly stopped when its state says so.
-  await until('n1 stands still', async () => {
+  // The signal is asynchronous, so wait until the process state shows that it has stopped.
+  await until('n1 is stopped', async () => {
     return / T /.test(await readFile(`/proc/${n1.pid}/stat`, 'latin1')) ? true : undefined;
   });
   const before = await cluster.fed();
-  // The other daemon goes on meanwhile: it has missed this one for longer than the time between two feedings.
+  // By the time n2 reports n1 as late, more than one feeding interval has passed.
   await n2.event('peer.late', { node: 'n1' });
   expect(await cluster.fed()).toBe(before);
   n1.signal('SIGCONT');
@@ -57,7 +57,7 @@ test('it is fed while the daemon is well, not while that stands still, and shown
   expect(await cluster.fed()).toMatch(/^\0+$/);
 });
 
-test('a daemon that restarts leaves it running, and the next one feeds it', async () => {
+test('the watchdog stays armed during a daemon restart, and the new daemon feeds it', async () => {
   const cluster = await guarded();
   const [n1] = await cluster.startPair({}, { watchdog: cluster.device });
   await cluster.feedings(1);
@@ -68,7 +68,7 @@ test('a daemon that restarts leaves it running, and the next one feeds it', asyn
   expect(await cluster.shots()).toEqual([]);
 });
 
-test('a node that leaves has given everything away, and stops it', async () => {
+test('a node that leaves cleanly disarms the watchdog', async () => {
   const cluster = await guarded();
   const [n1] = await cluster.startPair({}, { watchdog: cluster.device });
   await cluster.feedings(2);
@@ -77,7 +77,7 @@ test('a node that leaves has given everything away, and stops it', async () => {
   expect(await cluster.fed()).toMatch(/^\0+V$/);
 });
 
-test('one that is killed does not stop it', async () => {
+test('a killed daemon does not disarm the watchdog', async () => {
   const cluster = await guarded();
   const [n1] = await cluster.startPair({}, { watchdog: cluster.device });
   await cluster.feedings(2);
@@ -86,7 +86,7 @@ test('one that is killed does not stop it', async () => {
   expect(await cluster.fed()).toMatch(/^\0+$/);
 });
 
-test('a service that has to stop for want of quorum, and does not, ends the feeding', async () => {
+test('the watchdog is no longer fed if a service fails to stop after quorum is lost', async () => {
   const cluster = await guarded(
     'no_quorum_policy="stop" no_quorum_grace="1s" expected_votes="3" two_node="0"',
   );
@@ -104,12 +104,12 @@ test('a service that has to stop for want of quorum, and does not, ends the feed
   expect((await n1.status()).services[0]?.owner).toBe('n1');
   await cluster.feedings(2);
   n2.signal('SIGKILL');
-  const told = await n1.event('watchdog.starving');
-  expect(told.message).toMatch(/^the watchdog resets this node in [\d.]+ s: /);
+  const starving = await n1.event('watchdog.starving');
+  expect(starving.message).toMatch(/^the watchdog will reset this node in [\d.]+ s: /);
   const before = await cluster.fed();
   const status = await n1.status();
-  expect(status.waits.map(({ what }) => what).join()).toContain('the watchdog resets this node: ');
-  // Its next try to stop comes after five seconds, twenty times the pace of the feeding.
+  expect(status.waits.map(({ what }) => what).join()).toContain('the watchdog is about to reset this node: ');
+  // The next stop attempt comes after five seconds, which is twenty feeding intervals.
   await until('the second stop', async () => ((await stops()) > 1 ? true : undefined));
   expect(await cluster.fed()).toBe(before);
   expect(before).not.toContain('V');

@@ -1,11 +1,11 @@
-/** `picket why` with real daemons: the cause of a failover that hangs, and the way home afterwards, typed word for word. */
+/** `picket why` with real daemons explains a blocked failover, and its suggested failback command works verbatim. */
 import { expect, test } from 'vitest';
 import type { Why } from '#src/api/types/status.ts';
 import { runCli } from '#test/cli/run-cli.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';
 
-test('a failover whose fence is refused, then done, then undone', async () => {
+test('explains a failed fence, and suggests the failback after the failover', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const socket = cluster.socket('n1');
@@ -15,9 +15,9 @@ test('a failover whose fence is refused, then done, then undone', async () => {
   const down = await runCli('picket', ['why', 'b'], { socket });
   expect(down.stderr).toBe('');
   expect(down.stdout).toMatch(
-    /^service:b is down since .*: n2, where it ran, is lost; n1 takes it as soon as/,
+    /^service:b is in an unknown state since .*: it may still be running on n2, which is lost and not fenced yet; it will start on n1 as soon as/,
   );
-  expect(down.stdout).toMatch(/fencing fails: .*Login failed/);
+  expect(down.stdout).toMatch(/fencing failed: .*Login failed/);
   expect(down.stdout).toContain(': picket confirm-down n2\n');
 
   await setFenceMode(cluster.folder, 'works');
@@ -29,5 +29,5 @@ test('a failover whose fence is refused, then done, then undone', async () => {
   const [program = '', ...args] = answers[0]?.next[0]?.steps[0]?.command ?? [];
   expect([program, ...args]).toEqual(['picket', 'relocate', 'service:b', 'n2']);
   expect(await runCli(program, args, { socket })).toMatchObject({ code: 0 });
-  expect((await runCli('picket', ['why', 'b'], { socket })).stdout).toMatch(/^service:b runs on n2 /);
+  expect((await runCli('picket', ['why', 'b'], { socket })).stdout).toMatch(/^service:b is running on n2 /);
 });

@@ -1,4 +1,4 @@
-/** Real daemons and a real witness: the survivor of two goes on with its vote, and does not without it. */
+/** Real daemons and a real witness. The surviving node continues only with the witness's vote. */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,7 +7,7 @@ import { createCluster, type TestCluster } from './harness.ts';
 
 const WITNESS = resolve('bin/picket-witness');
 
-/** Where the witness of a cluster listens: an address of the same loopback network that no node has. */
+/** The witness listens on an unused address in the cluster's loopback network. */
 function placeOf(cluster: TestCluster): string {
   return cluster.address('n9');
 }
@@ -17,15 +17,15 @@ async function startWitness(cluster: TestCluster, name: string): Promise<() => v
   const place = ['--listen', placeOf(cluster), '--port', String(cluster.port)];
   const child = spawn(WITNESS, [...options, ...place], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
-  let said = '';
+  let output = '';
   child.stdout.on('data', (data: Buffer) => {
-    said += data.toString();
+    output += data.toString();
   });
-  await until('the witness', () => said.includes('picket-witness is ready') || undefined);
+  await until('the witness', () => output.includes('picket-witness is ready') || undefined);
   return () => void child.kill('SIGKILL');
 }
 
-test('the survivor of two waits for the vote of the witness, and goes on with it', async () => {
+test('the surviving node waits for the vote of the witness before it takes over', async () => {
   const cluster = await createCluster();
   const witness = `<witness address="${placeOf(cluster)}" port="${cluster.port}"/>\n  <clusternodes>`;
   await cluster.configure({ spoil: [['<clusternodes>', witness]] });

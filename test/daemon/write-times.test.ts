@@ -1,9 +1,9 @@
-/** The longest write of the last hour, also while it still hangs. */
+/** Tracks the slowest write of the last hour, including a write that is still in progress. */
 import { expect, test } from 'vitest';
 import { timedFiles } from '#src/apps/daemon/write-times.ts';
 import type { Files } from '#src/host/ports.ts';
 
-test('keeps the longest write for an hour, and knows one that is not done', async () => {
+test('remembers the slowest write for an hour, and includes an unfinished write', async () => {
   let now = 0;
   let written = Promise.withResolvers<void>();
   const { files, slowest } = timedFiles({ writeDurably: () => written.promise } as unknown as Files, {

@@ -1,4 +1,4 @@
-/** The newcomer's first command: it works, it says true things, and it leaves nothing behind. */
+/** The demo is a new user's first command. It must work, report accurately, and clean up completely. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(temporary, { recursive: true, force: true, maxRetries: 10 }));
 
-/** Processes (not zombies) that have anything of this run's temporary folder in their command line or output. */
+/** Returns the processes, except zombies, whose command line or stdout refers to this run's temporary directory. */
 function leftovers(): readonly string[] {
   return readdirSync('/proc')
     .filter((pid) => /^\d+$/.test(pid) && Number(pid) !== process.pid)
@@ -30,8 +30,8 @@ function leftovers(): readonly string[] {
     });
 }
 
-function start(...words: readonly string[]): { readonly child: ChildProcess; readonly output: () => string } {
-  const child = spawn(process.execPath, [join(ROOT, 'src/apps/cli/picket.ts'), 'demo', ...words], {
+function start(...args: readonly string[]): { readonly child: ChildProcess; readonly output: () => string } {
+  const child = spawn(process.execPath, [join(ROOT, 'src/apps/cli/picket.ts'), 'demo', ...args], {
     env: { ...process.env, TMPDIR: temporary },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -44,7 +44,7 @@ function start(...words: readonly string[]): { readonly child: ChildProcess; rea
   return { child, output: () => output };
 }
 
-test('npm run demo tells the story, prints its times as JSON and cleans up', {
+test('npm run demo runs the scenario, prints its times as JSON and cleans up', {
   timeout: 150_000,
 }, async () => {
   const { code, stdout, stderr } = await run(['npm', 'run', '--silent', 'demo', '--', '--json'], {
@@ -62,15 +62,15 @@ test('npm run demo tells the story, prints its times as JSON and cleans up', {
   for (const ms of Object.values(result.startedMs)) expect(ms).toBeGreaterThanOrEqual(result.fencedMs);
   for (const [service, ms] of Object.entries(result.failedBackMs))
     expect(ms).toBeGreaterThan(result.startedMs[service] ?? 0);
-  // Its kernel lives, so it answers that nobody listens: that is known before the silence is noticed.
+  // The node's kernel is still running and reports the closed port, so the node is suspect before it is late.
   for (const word of ['peer.suspect', 'peer.dead', 'fence.succeeded', 'service.started', 'RUNS ON'])
     expect(stdout).toContain(word);
   expect(leftovers()).toEqual([]);
-  // npm keeps a cache of its own there.
+  // npm keeps its own cache there.
   expect(readdirSync(temporary).filter((name) => name !== 'node-compile-cache')).toEqual([]);
 });
 
-test('Ctrl-C in the middle cleans up everything', { timeout: 60_000 }, async () => {
+test('Ctrl-C during the demo cleans up everything', { timeout: 60_000 }, async () => {
   const { child, output } = start();
   await until(
     'the first service',
@@ -85,7 +85,7 @@ test('Ctrl-C in the middle cleans up everything', { timeout: 60_000 }, async () 
   expect(readdirSync(temporary)).toEqual([]);
 });
 
-test('a demo that is killed leaves nothing running either', { timeout: 60_000 }, async () => {
+test('a killed demo leaves nothing running', { timeout: 60_000 }, async () => {
   const { child, output } = start();
   await until(
     'the first service',
@@ -94,7 +94,7 @@ test('a demo that is killed leaves nothing running either', { timeout: 60_000 },
     output,
   );
   child.kill('SIGKILL');
-  await until('the end of everything', () =>
+  await until('all processes and files are gone', () =>
     leftovers().length === 0 && readdirSync(temporary).length === 0 ? true : undefined,
   );
 });
@@ -102,8 +102,8 @@ test('a demo that is killed leaves nothing running either', { timeout: 60_000 },
 test('--keep leaves the cluster running, and the commands it shows work', { timeout: 120_000 }, async () => {
   const { child, output } = start('--keep');
   const socket = await until('the hint', () => /PICKET_SOCKET=(\S+)/.exec(output())?.[1], 90_000, output);
-  const picket = (...words: readonly string[]) =>
-    run([process.execPath, join(ROOT, 'src/apps/cli/picket.ts'), ...words], {
+  const picket = (...args: readonly string[]) =>
+    run([process.execPath, join(ROOT, 'src/apps/cli/picket.ts'), ...args], {
       env: { PICKET_SOCKET: socket },
       timeout: 60_000,
     });
@@ -111,7 +111,7 @@ test('--keep leaves the cluster running, and the commands it shows work', { time
   expect(status.code, status.stderr).toBe(0);
   expect(JSON.parse(status.stdout)).toMatchObject({ cluster: 'demo', state: 'member' });
 
-  // Its power button works: a fenced node is off, then boots again and joins.
+  // The simulated power switch works: a fenced node powers off, boots again and rejoins.
   const fenced = await picket('fence', 'node1', '--yes');
   expect(fenced.code, fenced.stdout + fenced.stderr).toBe(0);
   await until(

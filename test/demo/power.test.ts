@@ -1,4 +1,4 @@
-/** The demo's power switch and fence agent: off means that nothing of the node runs, and nothing else is touched. */
+/** The demo's power switch and fence agent kill all processes of a node, and no others. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ afterEach(() => cluster.end());
 
 const folder = (node: string): string => join(cluster.folder, node);
 
-/** Something that runs on the node: its output goes to the node's folder, and it has a group of its own. */
+/** Starts a process on the node, in its own process group and with its output in the node's directory. */
 function launch(node: string, script: string): ChildProcess {
   const out = openSync(join(folder(node), 'service.log'), 'a');
   const child = spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['ignore', out, out] });
@@ -34,7 +34,7 @@ function fence(parameters: Readonly<Record<string, string>>): Promise<RunResult>
   return run([join(cluster.folder, 'fence_demo')], { input: input.join('') });
 }
 
-test('off ends everything on the node, also what ignores SIGTERM and what went into another session', async () => {
+test('off kills all processes of the node, even those that ignore SIGTERM or start a new session', async () => {
   launch('node1', `trap '' TERM; setsid sh -c "sleep 997; true" >/dev/null 2>&1 & sleep 998; true`);
   launch('node1', 'exec sleep 999');
   const other = launch('node2', 'exec sleep 996');
@@ -45,7 +45,7 @@ test('off ends everything on the node, also what ignores SIGTERM and what went i
   expect(processesOf(folder('node2'))).toEqual([other.pid]);
 });
 
-test('status reads off only when the power is off and nothing runs any more', async () => {
+test('status reports off only when the power is off and no process is running', async () => {
   writeFileSync(join(folder('node1'), 'power'), 'on\n');
   expect((await fence({ action: 'status' })).code).toBe(0);
   expect((await fence({ action: 'off' })).code).toBe(0);
@@ -59,9 +59,9 @@ test('status reads off only when the power is off and nothing runs any more', as
   expect((await fence({ action: 'status' })).code).toBe(0);
 });
 
-test('the agent refuses what it does not understand, in words', async () => {
+test('the agent rejects invalid input with an error message', async () => {
   const unknown = await fence({ action: 'explode' });
-  expect([unknown.code, unknown.stderr]).toEqual([1, 'Failed: action explode is not known\n']);
+  expect([unknown.code, unknown.stderr]).toEqual([1, 'Failed: unknown action explode\n']);
   expect((await fence({ action: 'off', port: '' })).code).toBe(1);
   const metadata = await run([join(cluster.folder, 'fence_demo'), '-o', 'metadata']);
   expect(metadata.code).toBe(0);
@@ -74,7 +74,7 @@ test('the agent refuses what it does not understand, in words', async () => {
   );
 });
 
-test('the end of a demo ends all of its nodes and removes its folder', async () => {
+test('ending a demo stops all of its nodes and removes its directory', async () => {
   const child = launch('node1', 'exec sleep 994');
   const gone = new Promise((resolve) => child.once('exit', resolve));
   await cluster.end();
@@ -82,7 +82,7 @@ test('the end of a demo ends all of its nodes and removes its folder', async () 
   expect(existsSync(cluster.folder)).toBe(false);
 });
 
-test('the clearing program removes nothing but folders of demos', async () => {
+test('the cleanup program removes only demo directories', async () => {
   const stranger = join(cluster.folder, 'precious');
   mkdirSync(stranger);
   const clear = join(import.meta.dirname, '../../src/apps/cli/demo/clear-demo.ts');
