@@ -1,4 +1,4 @@
-/** The watchdog of a BMC, fed through the kernel's own ipmi_watchdog and read over the network: docs/fencing.md, "Not waiting for a dead node". */
+/** A BMC watchdog, fed through the kernel's ipmi_watchdog and read over the network (docs/watchdog.md). */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
@@ -19,9 +19,9 @@ import {
 import type { VmLab } from './lab.ts';
 
 const TIMEOUT_S = 90;
-/** Time to read an event that is past. */
+/** The time allowed for reading a past event. */
 const PAST_MS = 60_000;
-/** n2 carries more, so n1 is the second in their race, until it has taken over. */
+/** n2 has the higher fencing priority, so n1 is second in a fence race until it has taken over. */
 const RM = `  <rm>
     <failoverdomains>
       <failoverdomain name="prefer-n2" ordered="1">
@@ -66,7 +66,7 @@ async function eventOf(
   }
 }
 
-/** What ipmitool on the other host reads of that one's timer. */
+/** The node's watchdog timer, as read by ipmitool on its peer. */
 function timerOf(node: string): Promise<string> {
   const way = ['-I', 'lanplus', '-C', '3', '-H', lab.bmcAddress(node), '-U', BMC_USER, '-E'];
   const script = 'read -r IPMI_PASSWORD; export IPMI_PASSWORD; exec ipmitool "$@" mc watchdog get';
@@ -80,7 +80,7 @@ async function comesBack(node: string): Promise<void> {
   await together(lab);
 }
 
-test('the daemon arms it with the timeout of cluster.xml, and the other host can read it', async () => {
+test('the daemon arms the watchdog with the timeout from cluster.xml, and the peer can read it', async () => {
   expect((await eventOf('n2', 'watchdog.armed')).data).toEqual({
     identity: 'IPMI',
     timeout: TIMEOUT_S * 1_000,
@@ -90,7 +90,7 @@ test('the daemon arms it with the timeout of cluster.xml, and the other host can
   expect(timer).toMatch(new RegExp(`Initial Countdown: +${TIMEOUT_S}\\.0 sec`));
 });
 
-test('a restart of the daemon leaves it running', async () => {
+test('the watchdog keeps running while the daemon restarts', async () => {
   const since = Date.now();
   await lab.must('n2', ['systemctl', 'restart', 'picket'], { timeout: PATIENCE_MS });
   expect((await eventOf('n2', 'watchdog.armed', since)).data).toMatchObject({ identity: 'IPMI' });
@@ -99,7 +99,7 @@ test('a restart of the daemon leaves it running', async () => {
   expect(await lab.orders('n2')).toEqual([]);
 });
 
-test('the host that carries less does not wait for the turn of a dead one', async () => {
+test('the host with the lower fencing priority skips the fence delay for a dead peer', async () => {
   const killed = await lab.kill('n2');
   await eventOf('n1', 'fence.succeeded');
   const skipped = await eventOf('n1', 'fence.delay-skipped', 0, PAST_MS);
@@ -108,35 +108,35 @@ test('the host that carries less does not wait for the turn of a dead one', asyn
   const [off] = await lab.orders('n2');
   expect(off?.order).toBe('set power 0');
   console.log(
-    `figure: the turn was skipped ${skipped.at - dead.at} ms after the verdict: ${skipped.message}`,
+    `figure: the fence delay was skipped ${skipped.at - dead.at} ms after the peer was declared dead: ${skipped.message}`,
   );
   await comesBack('n2');
   expect(await timerOf('n2')).toContain('Started/Running');
 });
 
-test('when both live and feed, the host that carries more goes first', async () => {
+test('when both hosts feed their watchdogs, the one with the higher fencing priority fences first', async () => {
   await lab.setFaults(partition(['n1'], ['n2']));
-  const told = (await lab.orders('n2')).length;
-  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[told], PATIENCE_MS);
+  const before = (await lab.orders('n2')).length;
+  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[before], PATIENCE_MS);
   expect(off.order).toBe('set power 0');
   await lab.setFaults([]);
   await comesBack('n2');
   expect(await lab.orders('n1')).toEqual([]);
 });
 
-test('a daemon that has given everything away stops it when it ends', async () => {
+test('a daemon that has handed over all services disarms the watchdog when it exits', async () => {
   await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
   expect(await timerOf('n2')).toMatch(/Watchdog Timer Is: +Stopped/);
   await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
   await together(lab);
 });
 
-test('a host whose own BMC is gone says so, and fences the other one all the same', async () => {
+test('a host whose own BMC has failed reports that, and still fences its peer', async () => {
   const since = Date.now();
   await lab.stopBmc('n1');
   const failed = await eventOf('n1', 'watchdog.failed', since);
-  expect(failed.message).toContain('the BMC of this host takes no feeding');
-  // Until its timer has run out it looks dead to the other host, and lets that one go first.
+  expect(failed.message).toContain("this host's BMC rejected the attempt to feed");
+  // Until its timer expires, n1 appears dead to its peer and therefore yields.
   const hasRunOut = async () => Date.now() > failed.at + TIMEOUT_S * 1_000 || undefined;
   await until('the end of its timer', hasRunOut, PATIENCE_MS);
   const killed = await lab.kill('n2');

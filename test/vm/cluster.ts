@@ -1,4 +1,4 @@
-/** Picket on the virtual hosts: the cluster's key and cluster.xml on their disks, their daemons as a test sees them. */
+/** Configures Picket on the virtual hosts, and queries their daemons. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';
@@ -11,12 +11,12 @@ import { until } from '#test/lab/until.ts';
 import { createVmLab, type VmLab } from './lab.ts';
 import type { Hardware } from './machine.ts';
 
-/** Of the BMCs. */
+/** The BMC password. */
 export const PASSWORD = 's3cret';
-/** An emulated processor that shares two real ones: what takes a second on a host can take a minute. */
+/** The emulated CPUs share two real ones, so an operation that normally takes a second can take a minute. */
 export const PATIENCE_MS = 900_000;
 const NODES = ['n1', 'n2'];
-/** Of the agents, which are as slow as everything here. */
+/** Timeouts for the fence agents, which are just as slow. */
 const OWN_SETTINGS = {
   fence_ipmilan: { power_wait: '0', power_timeout: '120', shell_timeout: '60', login_timeout: '60' },
   fence_ipmi: { ipmitool_timeout: '10' },
@@ -24,23 +24,23 @@ const OWN_SETTINGS = {
 const LATER = 'picket.conf/cluster.later';
 
 export interface VmCluster extends Hardware {
-  /** The element <rm>. A host that is to survive by a shot of its own carries more than the other one. */
+  /** The <rm> element. A host that must win a fence race needs the higher fencing priority. */
   readonly rm: string;
-  /** An emulated host may be deaf for seconds, and shall not be shot for it. Default 20 s. */
+  /** An emulated host may stall for seconds, and must not be fenced for that. Default 20 s. */
   readonly deadtime?: string;
-  /** How long a host that is on waits for the other one after a loss of power. Default 1200 s. */
+  /** How long a host waits for its peer after a power outage. Default 1200 s. */
   readonly initdead?: string;
-  /** Elements beside it, such as <watchdog>. */
+  /** Additional elements, such as <watchdog>. */
   readonly more?: string;
   /** Files of each host besides the configuration, by path below /disk. */
   readonly files?: Readonly<Record<string, string>>;
-  /** What switches hosts off: fence_ipmilan takes a minute for it here, the built-in fence_ipmi seconds. Default fence_ipmilan. */
+  /** fence_ipmilan (the default) takes a minute to power off a host here, and the built-in fence_ipmi takes seconds. */
   readonly agent?: 'fence_ipmilan' | 'fence_ipmi';
-  /** Whether the hosts start Picket only after `startPicket`: what stands beneath a service is made first. */
+  /** Picket starts only after `startPicket`, so that a test can prepare the storage first. */
   readonly later?: boolean;
 }
 
-/** Two hosts, off, that will start Picket with this configuration at every boot. */
+/** Creates two powered-off hosts that start Picket with this configuration at every boot. */
 export async function createVmCluster({
   rm,
   deadtime = '20s',
@@ -57,8 +57,8 @@ export async function createVmCluster({
     keyFile: '/etc/picket/authkey',
     port: 694,
     timing: { keepalive: '2s', warntime: '8s', deadtime, initdead },
-    // Longer than a shot takes here, or the race of two nodes is no race: whoever carries more shoots at once, and the other
-    // reads the power meanwhile.
+    // The delay must be longer than a fence takes here. The host with the higher fencing priority fences immediately,
+    // while its peer reads the power state.
     fenceDaemon: `<fence_daemon fence_delay="${agent === 'fence_ipmi' ? 30 : 600}s"/>\n  ${more}`,
     rm,
     nodes: NODES.map((name, index) => ({
@@ -88,18 +88,18 @@ export async function createVmCluster({
   });
 }
 
-/** Starts Picket on a host that has been reached and was made with `later`; it starts at every boot from then on. */
+/** Starts Picket on a reachable host that was created with `later`. It then starts at every boot. */
 export async function startPicket(lab: VmLab, node: string): Promise<void> {
   await lab.must(node, ['mv', `/disk/${LATER}`, '/etc/picket/cluster.xml']);
   await lab.must(node, ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
 }
 
-/** What the daemon of a host that was reached says; undefined while it says nothing. */
+/** The status of a reachable host, or undefined if its daemon does not respond. */
 export function statusOf(lab: VmLab, node: string): Promise<StatusDocument | undefined> {
   return getStatus(lab.socket(node)).catch(() => undefined);
 }
 
-/** Resolves with the status of that host's daemon as soon as it fits; rejects with the last one and the ends of all consoles. */
+/** Resolves as soon as the host's status matches. Rejects with the last status and the end of each console. */
 export async function statusWhen(
   lab: VmLab,
   node: string,
@@ -120,19 +120,19 @@ export async function statusWhen(
   );
 }
 
-/** What a kernel says hundreds of times while a host of its lockspaces boots. */
+/** The kernel logs this hundreds of times while a member of its lockspaces boots. */
 export const DLM_RETRIES = /dlm: (connecting to|node [0-9]+: socket error)/;
 
-/** The ends of all consoles, for a failure's message. */
+/** The end of each console, for failure messages. */
 export async function lastConsoles(lab: VmLab, each = 6_000): Promise<string> {
-  const said = lab.nodes.map(async (node) => {
+  const outputs = lab.nodes.map(async (node) => {
     const lines = (await lab.console(node)).split('\n').filter((line) => !DLM_RETRIES.test(line));
     return `--- ${node}\n${lines.join('\n').slice(-each)}`;
   });
-  return (await Promise.all(said)).join('\n');
+  return (await Promise.all(outputs)).join('\n');
 }
 
-/** Who owns the service, if it is started. */
+/** The owner of the service, if it is started. */
 export function ownerOf(status: StatusDocument, service: string): string | undefined {
   const found = status.services.find(({ id }) => id === `service:${service}`);
   return found?.state === 'started' ? (found.owner ?? undefined) : undefined;

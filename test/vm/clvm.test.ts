@@ -1,4 +1,4 @@
-/** A guest whose disk is a volume of a group that both hosts use, beside a GFS2 on another volume. */
+/** A guest whose disk is a volume in a shared volume group, with GFS2 on another volume. */
 import { tellSharedStories } from './shared-stories.ts';
 
 tellSharedStories('clvm');

@@ -1,4 +1,4 @@
-/** What the guest's disk stands on: a DRBD device of its own, or a file on a GFS2 that both hosts have mounted. */
+/** Storage for the guest's disk: its own DRBD device, or a file on a GFS2 that both hosts have mounted. */
 import { PATIENCE_MS } from './cluster.ts';
 import { GUEST_KINDS, type GuestKind } from './guest-kinds.ts';
 import type { VmLab } from './lab.ts';
@@ -7,19 +7,19 @@ export interface Design {
   readonly guest: GuestKind;
   /** Path of the guest's disk on a host. */
   readonly disk: string;
-  /** What GFS2 is on, where both hosts write. */
+  /** The device that holds GFS2, if both hosts write to it. */
   readonly device?: string;
   /** The services of cluster.xml for a guest of that name, which starts on n1. */
   readonly services: (name: string) => string;
-  /** Whether both hosts are Primary for good. */
+  /** Whether both hosts are permanently Primary. */
   readonly isShared: boolean;
   /** Size of the replicated disk, MiB. */
   readonly size: number;
-  /** Makes the guest's disk of the file in the shared folder, on n1, which is Primary. */
+  /** Copies the image from the shared directory to the guest's disk on n1, which is Primary. */
   readonly fill: (lab: VmLab, image: string) => Promise<void>;
 }
 
-/** A look at DRBD that takes longer than 5 s counts as a failure, and a crowded machine may make any look take so long. */
+/** A DRBD monitor fails after 5 s, and any monitor can take that long on a loaded machine. */
 const PATIENT = '__max_failures="100" __failure_expire_time="1h"';
 const DEVICE = '/dev/drbd0';
 
@@ -77,7 +77,7 @@ const CLVM = {
   isShared: true,
   size: 256,
   async fill(lab: VmLab, image: string): Promise<void> {
-    // lvmlockd has no locks to give before Picket runs.
+    // lvmlockd cannot grant locks before Picket runs.
     const lvm = '--config global/use_lvmlockd=0';
     const script = `vgcreate ${lvm} ${GROUP} ${DEVICE} && lvcreate ${lvm} -n images -L 128M ${GROUP} &&
       lvcreate ${lvm} -n web0 -L 64M ${GROUP} &&
@@ -95,7 +95,7 @@ export const DESIGNS = {
 } as const satisfies Readonly<Record<string, Design>>;
 export type DesignName = keyof typeof DESIGNS;
 
-/** DRBD's roles on a host while the guest runs on `on` and nothing moves. */
+/** The DRBD roles on a host while the guest runs on `on` and is not migrating. */
 export function rolesAtRest({ isShared }: Design, node: string, on: string): string {
   if (isShared) return 'Primary/Primary';
   return node === on ? 'Primary/Secondary' : 'Secondary/Primary';

@@ -88,7 +88,7 @@ test('an operator chooses the older copy', async () => {
 test('the discarded copy returns as UpToDate, and the service does not start on it', async () => {
   await returns('n1');
   await together(lab);
-  // The side that detects the split brain first gives up the connection. The other one may keep trying.
+  // The side that detects the split brain first drops the connection. Its peer may keep trying.
   await until(
     'a split brain',
     async () =>

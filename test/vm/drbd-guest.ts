@@ -1,6 +1,6 @@
 /**
- * A guest whose disk stands on DRBD's r0, kept by Picket on two virtual hosts with the real libvirt, kernel and replication. It
- * counts on its console and on its disk, and says SPLIT-BRAIN when another copy writes there.
+ * A guest on the DRBD resource r0, managed by Picket on two virtual hosts with a real libvirt, kernel and replication. It
+ * counts on its console and on its disk, and prints SPLIT-BRAIN when another copy writes to the disk.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { createControlClient } from '#src/api/client.ts';
@@ -27,27 +27,27 @@ import type { VmLab } from './lab.ts';
 export interface DrbdGuest {
   readonly lab: VmLab;
   readonly drbd: VmDrbd;
-  /** Boot id of each host, as it was reached last. */
+  /** The last known boot ID of each host. */
   readonly boots: Record<string, string>;
   /** Resolves with the count of a tick that began after the call. */
   ticks(): Promise<number>;
   /** How often the guest has booted. */
   starts(): Promise<number>;
-  /** What the guest said of a second copy, and what it could not have said without one. */
+  /** Evidence of a second copy on the guest's console. */
   doubles(): Promise<readonly string[]>;
-  /** The host that has the guest, as soon as it is started somewhere, by a host that can be reached. */
+  /** Resolves with the guest's owner as soon as a reachable host reports it as started. */
   place(): Promise<string>;
-  /** Resolves when that host has it that the guest is started there. */
+  /** Resolves when the host reports that the guest is started there. */
   runsOn(node: string): Promise<void>;
-  /** An operator's command to migrate it, given on the host `by`. */
+  /** Requests a migration on the host `by`. */
   order(to: string, by: string): Promise<CommandResult>;
-  /** Migrates it, and again where a crowded machine made libvirt or DRBD too slow for Picket. */
+  /** Migrates the guest, and retries if a loaded machine made libvirt or DRBD time out. */
   migrate(to: string): Promise<void>;
-  /** Resolves when the disk is up to date on both hosts, and only Primary where it has to be: DRBD forbids anything else. */
+  /** Resolves when the disk is up to date on both hosts and Primary only where required, and DRBD enforces that. */
   settled(on: string): Promise<void>;
   /** Resolves when a host that was killed or fenced has booted again, is a member, and its disk is up to date. */
   returned(node: string): Promise<void>;
-  /** For a failure's message. */
+  /** Diagnostics for failure messages. */
   findings(): Promise<string>;
 }
 
@@ -63,8 +63,8 @@ const rm = (services: string): string => `  <rm auto_failback="off" failback_del
   </rm>`;
 
 /**
- * Boots both hosts, makes the disk with the guest on it, then starts Picket; resolves when the guest runs on n1. `done` is
- * told each step that is over.
+ * Boots both hosts, creates the guest's disk and starts Picket. Resolves when the guest runs on n1. `done` is called after
+ * each step.
  */
 export async function createDrbdGuest(
   name: DesignName,
@@ -80,10 +80,10 @@ export async function createDrbdGuest(
     later: true,
     ...kind.hardware,
     disks: [design.size],
-    // As docs/drbd.md has it: longer than deadtime and a fence, shorter than a start may take.
+    // As docs/drbd.md requires, this is longer than deadtime plus a fence, and shorter than the start timeout.
     files: await drbdFiles({ rate: '4M', patience: 80, shared: design.isShared }),
   });
-  done('two hosts are made, with their disks, networks and BMCs');
+  done('created two hosts with their disks, networks and BMCs');
   try {
     const console = `${lab.shared}/${kind.console(NAME)}`;
     await writeFile(`${lab.shared}/${NAME}.xml`, kind.definition(NAME, design.disk));
@@ -96,19 +96,19 @@ export async function createDrbdGuest(
     await guest.drbd.drbdadm('n1', 'primary', 'r0');
     await design.fill(lab, `${NAME}.raw`);
     await guest.drbd.drbdadm('n1', 'secondary', 'r0');
-    // The first question makes libvirt start QEMU to find out what it can, which takes longer here than Picket waits.
+    // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
     const question = ['virsh', 'domcapabilities'];
     await Promise.all(lab.nodes.map((node) => lab.must(node, question, { timeout: PATIENCE_MS })));
     await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
     await together(lab);
-    done('Picket runs on both, and they are one cluster');
+    done('Picket is running on both, and the cluster has formed');
     const { services } = await statusWhen(
       lab,
       'n1',
       'the guest',
       (status) => ownerOf(status, NAME) !== undefined,
     );
-    // A host that was too slow for its first start is passed over.
+    // n1 is skipped if its first start timed out.
     if (services.find(({ id }) => id === `service:${NAME}`)?.owner !== 'n1') await guest.migrate('n1');
     await guest.runsOn('n1');
     done('the guest runs');
@@ -122,23 +122,24 @@ export async function createDrbdGuest(
 
 function assemble(lab: VmLab, design: Design, console: string, boots: Record<string, string>): DrbdGuest {
   const drbd = drbdOf(lab);
-  const said = async (): Promise<readonly ConsoleLine[]> => readConsole(await readFile(console, 'utf8'));
+  const consoleLines = async (): Promise<readonly ConsoleLine[]> =>
+    readConsole(await readFile(console, 'utf8'));
   const guest: DrbdGuest = {
     lab,
     drbd,
     boots,
     async ticks() {
-      const before = (await said()).length;
+      const before = (await consoleLines()).length;
       return await until(
         'a tick of the guest',
-        async () => (await said()).slice(before).find(({ word }) => word === 'TICK')?.count,
+        async () => (await consoleLines()).slice(before).find(({ word }) => word === 'TICK')?.count,
         PATIENCE_MS,
         async () => `${(await readFile(console, 'utf8')).slice(-500)}\n${await guest.findings()}`,
         200,
       );
     },
-    starts: async () => (await said()).filter(({ word }) => word === 'UP').length,
-    doubles: async () => brokenCounts(NAME, await said()),
+    starts: async () => (await consoleLines()).filter(({ word }) => word === 'UP').length,
+    doubles: async () => brokenCounts(NAME, await consoleLines()),
     async place() {
       return await until(
         'the guest started somewhere',
@@ -200,7 +201,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
       await drbd.when(node, 'its disk up to date', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
     },
     async findings() {
-      const looks = lab.nodes.map(async (node) => {
+      const reports = lab.nodes.map(async (node) => {
         const { stdout } = await lab.exec(node, [
           'sh',
           '-c',
@@ -213,7 +214,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
         .filter((line) => !/^TICK \w{8}\s*$/.test(line));
       return [
         await lastConsoles(lab),
-        ...(await Promise.all(looks)),
+        ...(await Promise.all(reports)),
         '--- the guest, without its ticks',
         ...own,
       ].join('\n');

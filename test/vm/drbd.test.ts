@@ -1,6 +1,6 @@
 /**
- * The kernel's DRBD 8.4 with `fencing resource-and-stonith` and our handlers: a primary that loses its peer writes nothing
- * until the peer is proven off, and then goes on.
+ * The kernel's DRBD 8.4 with `fencing resource-and-stonith` and Picket's handlers. A Primary that loses its peer suspends
+ * I/O until the peer is confirmed off.
  */
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, stat
 import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
 import type { VmLab } from './lab.ts';
 
-/** For its weight alone: n1 is the one that shoots at once. */
+/** This service only gives n1 the higher fencing priority. */
 const RM = `  <rm>
     <failoverdomains>
       <failoverdomain name="only-n1" restricted="1"><failoverdomainnode name="n1"/></failoverdomain>
@@ -18,14 +18,14 @@ const RM = `  <rm>
       <process name="base" command="/bin/sleep 1000000"/>
     </service>
   </rm>`;
-/** Each line is a block that DRBD has taken, on both disks or after it was allowed to go on with one. */
+/** Logs a line for each block that DRBD has written to both disks, or to one after it was allowed to continue. */
 const WRITER = `while :; do
   dd if=/dev/zero of=/dev/drbd0 bs=4k count=1 oflag=direct conv=notrunc 2>/dev/null && echo written >>/shared/writes
   sleep 0.5
 done
 `;
 
-/** The handler leaves a link that is cut deadtime + 5 s to come back, and here everything takes its time. */
+/** The handler allows a cut link deadtime + 5 s to recover, and everything is slow here. */
 const DEADTIME = '60s';
 
 let lab: VmLab;
@@ -55,7 +55,7 @@ const connected = (): Promise<string> => drbdWhen('DRBD connected', /cs:Connecte
 const frozen = (): Promise<string> => drbdWhen('frozen I/O', / C s/);
 const writes = async (): Promise<number> =>
   (await readFile(`${lab.shared}/writes`, 'utf8').catch(() => '')).split('\n').length - 1;
-/** Resolves when so many more blocks were written. */
+/** Resolves when this many more blocks have been written. */
 async function written(more: number): Promise<void> {
   const end = (await writes()) + more;
   await until(
@@ -66,7 +66,7 @@ async function written(more: number): Promise<void> {
     200,
   );
 }
-/** How often the handler ended with this code, as the kernel noted. */
+/** How often the handler has exited with this code, according to the kernel log. */
 const handlerEnded = async (code: number): Promise<number> =>
   (await lab.must('n1', ['dmesg'])).split(`fence-peer r0 exit code ${code} `).length - 1;
 
@@ -78,12 +78,12 @@ async function returns(): Promise<void> {
   await drbdWhen('both disks up to date', /cs:Connected ro:Primary\/Secondary ds:UpToDate\/UpToDate C r/);
 }
 
-test('the peer dies: no write until its BMC has switched it off, then the handler ends with 7 and they go on', async () => {
+test('the peer dies: writes wait until it is powered off and the handler exits with 7', async () => {
   await lab.kill('n2');
   await frozen();
   const before = await writes();
   expect((await lab.orders('n2')).length).toBe(0);
-  await drbdWhen('I/O to go on', / C r/);
+  await drbdWhen('I/O to resume', / C r/);
   await written(2);
   expect(before).toBeGreaterThan(0);
   expect((await lab.orders('n2'))[0]?.order).toBe('set power 0');
@@ -91,7 +91,7 @@ test('the peer dies: no write until its BMC has switched it off, then the handle
   await returns();
 });
 
-test('the replication link is cut and heals: nobody is shot, nothing is lost', async () => {
+test('the replication link is cut and recovers: no node is fenced and no data is lost', async () => {
   const shots = (await lab.orders('n2')).length;
   await lab.cut('n2', 'lan1');
   await frozen();
@@ -102,7 +102,7 @@ test('the replication link is cut and heals: nobody is shot, nothing is lost', a
   await drbdWhen('both disks up to date', /ds:UpToDate\/UpToDate C r/);
 });
 
-test('a peer that cannot be fenced: frozen and shown, until an operator confirms it', async () => {
+test('a peer cannot be fenced: I/O stays suspended and is reported until an operator confirms it down', async () => {
   await lab.setStuck('n2', true);
   await lab.kill('n2');
   await frozen();
@@ -115,6 +115,6 @@ test('a peer that cannot be fenced: frozen and shown, until an operator confirms
   await frozen();
   expect(await writes()).toBe(before);
   await lab.must('n1', ['picket', 'confirm-down', 'n2', '--yes'], { timeout: PATIENCE_MS });
-  await drbdWhen('I/O to go on', / C r/);
+  await drbdWhen('I/O to resume', / C r/);
   await written(2);
 });

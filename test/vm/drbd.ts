@@ -1,4 +1,4 @@
-/** The kernel's DRBD 8.4 on the virtual hosts: its configuration with our handlers, and what it says there. */
+/** Configures and queries the kernel's DRBD 8.4 on the virtual hosts. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeAddress } from '#test/lab/network.ts';
@@ -9,17 +9,17 @@ import type { VmLab } from './lab.ts';
 const PACKAGED = join(import.meta.dirname, '../../packaging/drbd/picket-drbd-8.4.conf');
 
 export interface DrbdFiles {
-  /** Of a resync, per second. */
+  /** The resync rate per second. */
   readonly rate?: string;
-  /** Whether both are Primary for good. */
+  /** Whether both hosts are permanently Primary. */
   readonly shared?: boolean;
-  /** Of the handler, seconds: with fence_ipmilan a fence takes minutes here. */
+  /** The handler's timeout in seconds. A fence with fence_ipmilan takes minutes here. */
   readonly patience?: number;
 }
 
 /**
- * Files of each host for the resource r0 on /dev/vdc, by path below /disk. The link of DRBD's own is the second heartbeat link:
- * lan0 alone keeps the cluster together.
+ * Each host's files for the resource r0 on /dev/vdc, by path below /disk. DRBD uses the second heartbeat link, so lan0 keeps
+ * the cluster together when replication is cut.
  */
 export async function drbdFiles({
   rate = '100M',
@@ -45,19 +45,19 @@ export async function drbdFiles({
 }
 
 export interface VmDrbd {
-  /** Rejects with what it said unless its exit code is 0. */
-  drbdadm(node: string, ...words: readonly string[]): Promise<string>;
-  /** The host's /proc/drbd in one line: `0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----`; `s` in place of `r`: frozen. */
+  /** Rejects with the output unless the exit code is 0. */
+  drbdadm(node: string, ...args: readonly string[]): Promise<string>;
+  /** /proc/drbd as one line: `0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----`. `s` for `r` means suspended. */
   state(node: string): Promise<string>;
-  /** Resolves with that line as soon as it fits. */
+  /** Resolves with that line as soon as it matches. */
   when(node: string, what: string, fits: RegExp): Promise<string>;
-  /** Makes both disks new: connected, equal without a resync, Primary nowhere. */
+  /** Initializes both disks as connected, identical and Secondary, without a resync. */
   create(): Promise<void>;
 }
 
 export function drbdOf(lab: VmLab): VmDrbd {
   const drbd: VmDrbd = {
-    drbdadm: (node, ...words) => lab.must(node, ['drbdadm', ...words], { timeout: PATIENCE_MS }),
+    drbdadm: (node, ...args) => lab.must(node, ['drbdadm', ...args], { timeout: PATIENCE_MS }),
     state: async (node) => (await lab.must(node, ['cat', '/proc/drbd'])).replaceAll('\n', ' '),
     when: (node, what, fits) =>
       until(

@@ -1,11 +1,11 @@
-/** Real kernels die and return: the life of a lost node with nothing simulated but the iron. */
+/** Real kernels crash and return. Only the hardware is simulated. */
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, statusWhen } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
-/** Says where it runs, for as long as it does. `base` is there for its weight: n1 is the one that shoots at once. */
+/** Logs where it runs. The service `base` only gives n1 the higher fencing priority. */
 const WITNESS = 'while :; do hostname >>/shared/web; sleep 0.5; done\n';
 const RM = `  <rm auto_failback="off">
     <failoverdomains>
@@ -25,7 +25,7 @@ const RM = `  <rm auto_failback="off">
   </rm>`;
 
 let lab: VmLab;
-/** Of the boots that were reached last. */
+/** The last known boot IDs. */
 let boots: Record<string, string>;
 
 beforeAll(async () => {
@@ -37,7 +37,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => lab?.destroy());
 
-/** Where the service's program ran, in the order in which it wrote: never interleaved. */
+/** The nodes that ran the service, in order. They must never interleave. */
 async function ranOn(): Promise<readonly string[]> {
   const lines = (await readFile(`${lab.shared}/web`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
   return lines.filter((node, index) => node !== lines[index - 1]);
@@ -51,7 +51,7 @@ const runs = (where: readonly string[]) =>
     200,
   );
 
-test('a host that dies is switched off by its BMC before its service runs on the other one', async () => {
+test('a crashed host is powered off by its BMC before its service starts on the peer', async () => {
   await statusWhen(lab, 'n1', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
   await runs(['n2']);
   const killed = await lab.kill('n2');
@@ -65,7 +65,7 @@ test('a host that dies is switched off by its BMC before its service runs on the
   expect(order?.at).toBeGreaterThanOrEqual(killed);
 });
 
-test('its BMC switches it on again; it boots, joins, and takes nothing away', async () => {
+test('its BMC powers it on again, and it rejoins without taking services back', async () => {
   const before = boots['n2'];
   boots['n2'] = await lab.reach('n2', before);
   expect(boots['n2']).not.toBe(before);
@@ -75,9 +75,9 @@ test('its BMC switches it on again; it boots, joins, and takes nothing away', as
   expect(await ranOn()).toEqual(['n2', 'n1']);
 });
 
-test('a host that is off already needs no shot, and stays off until it is switched on', async () => {
+test('a host that is already off receives no power commands, and stays off', async () => {
   await statusWhen(lab, 'n2', 'base on n1', (now) => ownerOf(now, 'base') === 'n1');
-  // No good-bye: the kernel powers the machine off as it stands.
+  // The kernel powers off immediately, so the node cannot leave cleanly.
   await lab.exec('n1', ['sh', '-c', 'systemctl poweroff -ff >/dev/null 2>&1 &']);
   const status = await statusWhen(lab, 'n2', 'web on n2', (now) => ownerOf(now, 'web') === 'n2');
   await runs(['n2', 'n1', 'n2']);

@@ -1,6 +1,6 @@
 /**
- * The guests of the virtual hosts, one for each hypervisor. Both count on their console and on their disk, in the same
- * words, and notice a second copy. QEMU's is the boot sector of test/lab, Xen's a Linux (image/xen-guest-init).
+ * One guest for each hypervisor. Both count on their console and disk in the same format, and detect a second copy. The QEMU
+ * guest is the boot sector from test/lab, and the Xen guest is a Linux system (image/xen-guest-init).
  */
 import { readFile } from 'node:fs/promises';
 import { assembleGuest, domainXml, guestDisk, guestUuid } from '#test/lab/guest/guest.ts';
@@ -10,11 +10,11 @@ import type { Hardware } from './machine.ts';
 export interface GuestKind {
   /** The hosts that can run it. */
   readonly hardware: Hardware;
-  /** File in the laboratory's shared folder with all that the guest has ever said. */
+  /** The file in the lab's shared directory that holds the guest's console output. */
   readonly console: (name: string) => string;
   /** libvirt's definition. `disk`: path on the host. */
   readonly definition: (name: string, disk: string) => string;
-  /** Start of the disk of a guest that has never run. `folder`: to work in. */
+  /** The initial contents of the guest's disk. `folder` is a working directory. */
   readonly disk: (folder: string) => Promise<Buffer>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A guest on its own DRBD device: hosts lose power, cables and daemons, and the guest is never in two places and never goes back in
- * time. Each story goes on where the one before has ended.
+ * A guest on its own DRBD device while hosts lose power, links and daemons. It never runs twice and never loses a write.
+ * Each test continues from the state that the previous one left.
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
@@ -19,7 +19,7 @@ tellStories('drbd', (made) => {
 
 const shell = (node: string, script: string): Promise<string> =>
   lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
-test('its host loses power: it goes on from its disk on the other one, once that host is off', async () => {
+test('its host loses power: it boots from its disk on the peer once that host is off', async () => {
   const [reached, host] = [await guest.ticks(), await guest.place()];
   const killed = await lab.kill(host);
   await guest.runsOn(peerOf(host));
@@ -32,7 +32,7 @@ test('its host loses power: it goes on from its disk on the other one, once that
   await guest.settled(peerOf(host));
 });
 
-test('to and fro without a stop; afterwards one Primary is allowed, each time', async () => {
+test('it migrates back and forth, and only one Primary is allowed after each migration', async () => {
   const starts = await guest.starts();
   for (let round = 0; round < 20; round++) {
     const to = peerOf(await guest.place());
@@ -43,12 +43,12 @@ test('to and fro without a stop; afterwards one Primary is allowed, each time', 
   expect(await guest.starts()).toBe(starts);
 });
 
-test('the replication cable is cut: its host goes on, and the other one is fenced, once', async () => {
+test('the replication cable is cut: its host continues, and the peer is fenced once', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
   const peer = peerOf(host);
   await lab.cut(peer, 'lan1');
   await guest.drbd.when(host, 'frozen I/O', / C s/);
-  await guest.drbd.when(host, 'I/O that goes on alone', /cs:WFConnection ro:Primary.* C r/);
+  await guest.drbd.when(host, 'I/O without the peer', /cs:WFConnection ro:Primary.* C r/);
   await guest.ticks();
   await lab.heal(peer, 'lan1');
   await guest.returned(peer);
@@ -61,7 +61,7 @@ test('the replication cable is cut: its host goes on, and the other one is fence
   expect(await guest.starts()).toBe(starts);
 });
 
-test('a daemon is killed while it moves: it runs on one of the two, and nobody is fenced', async () => {
+test('a daemon is killed during a migration: one copy runs, and no node is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
   const moving = guest.order(peerOf(host), peerOf(host)).catch(String);
   await until(
@@ -102,27 +102,27 @@ test('its host is reset: it starts again from its disk', async () => {
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-/** From now on the guest goes home by itself, where that costs no stop. */
+/** Enables automatic failback where it causes no downtime. */
 const LIVE_FAILBACK = `sed 's/auto_failback="off"/auto_failback="live"/; s/config_version="1"/config_version="2"/' \\
   /etc/picket/cluster.xml >/run/next.xml && picket config push /run/next.xml`;
 
-/** To be called while that host reboots, and the guest runs on the other one. */
-async function goesOnWithout(node: string): Promise<void> {
+/** Call this while the host reboots and the guest runs on its peer. */
+async function continuesWithout(node: string): Promise<void> {
   const peer = peerOf(node);
   await guest.drbd.when(peer, `${node} away`, /cs:WFConnection ro:Primary/);
-  // Blocks that have to be brought over before the guest may come back. Frozen, this would wait for the other host.
+  // These blocks must be resynced before the guest may return. If I/O were suspended, this would wait for the peer.
   await shell(peer, 'dd if=/dev/urandom of=/dev/drbd0 bs=1M seek=8 count=48 oflag=direct conv=notrunc');
   expect(await guest.drbd.state(peer)).toMatch(/cs:WFConnection ro:Primary/);
   await guest.ticks();
   if (node === 'n1') await shell(peer, LIVE_FAILBACK);
 }
 
-test('each host is rebooted: nothing freezes, and it goes home when the disk there is up to date', async () => {
+test('each host is rebooted: I/O is never suspended, and the guest fails back after the resync', async () => {
   if ((await guest.place()) !== 'n2') await guest.migrate('n2');
   await guest.settled('n2');
   const [starts, before] = [await guest.starts(), await ordersOf(lab)];
   for (const node of ['n1', 'n2']) {
-    await Promise.all([shell(peerOf(node), `picket reboot ${node} --timeout 15m`), goesOnWithout(node)]);
+    await Promise.all([shell(peerOf(node), `picket reboot ${node} --timeout 15m`), continuesWithout(node)]);
     await guest.returned(node);
     await guest.runsOn('n1');
     await guest.settled('n1');
@@ -131,10 +131,10 @@ test('each host is rebooted: nothing freezes, and it goes home when the disk the
   expect(await ordersOf(lab)).toEqual(before);
 });
 
-test('a loss of power, and one host is back alone: an operator lets its copy count', async () => {
+test('one host returns alone after a power outage: an operator chooses its copy', async () => {
   const [host, reached, starts] = [await guest.place(), await guest.ticks(), await guest.starts()];
   const peer = peerOf(host);
-  // Else the host that is back would switch the other one on.
+  // Otherwise the returning host would power on its peer.
   await lab.setStuck(peer, true);
   await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
   await lab.powerOn(host);
@@ -153,7 +153,7 @@ test('a loss of power, and one host is back alone: an operator lets its copy cou
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-test('a split brain made by hand: the guest goes on, and status has the way out', async () => {
+test('after a manually caused split brain, the guest keeps running and status shows the remedy', async () => {
   const host = await guest.place();
   const peer = peerOf(host);
   await shell(
@@ -161,7 +161,7 @@ test('a split brain made by hand: the guest goes on, and status has the way out'
     `drbdadm disconnect r0; drbdadm primary --force r0 &&
      dd if=/dev/urandom of=/dev/drbd0 bs=1M seek=40 count=1 oflag=direct conv=notrunc && drbdadm secondary r0; drbdadm connect r0`,
   );
-  const said = await until(
+  const output = await until(
     'its explanation',
     async () => {
       const { stdout } = await lab.exec(host, ['picket', 'status'], { timeout: PATIENCE_MS });
@@ -171,7 +171,7 @@ test('a split brain made by hand: the guest goes on, and status has the way out'
     () => guest.findings(),
     1_000,
   );
-  expect(said).toContain('drbdadm connect --discard-my-data r0');
+  expect(output).toContain('drbdadm connect --discard-my-data r0');
   await guest.ticks();
   expect(await guest.place()).toBe(host);
   await shell(peer, 'drbdadm disconnect r0; drbdadm secondary r0; drbdadm connect --discard-my-data r0');
@@ -179,7 +179,7 @@ test('a split brain made by hand: the guest goes on, and status has the way out'
   await guest.settled(host);
 });
 
-test('in the end both disks are the same', async () => {
+test('both disks are identical at the end', async () => {
   const host = await guest.place();
   await guest.drbd.drbdadm(host, 'verify', 'r0');
   await guest.drbd.when(host, 'the comparison over', /cs:Connected /);

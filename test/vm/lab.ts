@@ -1,8 +1,7 @@
 /**
- * Two virtual hosts with hardware of their own: a kernel, systemd, disks, a watchdog, and a BMC that really switches them off
- * and on. QEMU without KVM, so that it runs anywhere; everything takes some ten times longer than on a real host. The
- * BMCs, bridges and faults are those of test/lab. Needs root. Whatever happens to the process that made a
- * laboratory, its guard takes it down.
+ * Two virtual hosts, each with its own kernel, systemd, disks, watchdog, and a BMC that controls its power. QEMU runs without
+ * KVM so that it works anywhere, which makes everything about ten times slower than on a real host. The BMCs, bridges and
+ * faults come from test/lab. Requires root. A guard process removes the lab even if its creator dies.
  */
 import { spawn } from 'node:child_process';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -23,51 +22,51 @@ import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
 export interface VmLab {
   readonly folder: string;
   readonly nodes: readonly string[];
-  /** The same folder for the test (here) and for the hosts (/shared); a host that dies takes nothing of it away. */
+  /** A directory shared with the hosts, which see it as /shared. It survives a host crash. */
   readonly shared: string;
   address(node: string, network: NetworkName): string;
   bmcAddress(node: string): string;
   /** Powers the host on; resolves as soon as it runs its firmware. */
   powerOn(node: string): Promise<void>;
-  /** Cuts the host's power: its BMC says off. */
+  /** Cuts the host's power, so its BMC reports off. */
   powerOff(node: string): Promise<void>;
   /** Resolves with the boot id when this boot, or a later one than `after`, can be reached by ssh. */
   reach(node: string, after?: string): Promise<string>;
-  /** The host's QEMU is gone at once; its BMC still says on. Resolves with the time, ms. */
+  /** Kills the host's QEMU, while its BMC still reports on. Resolves with the time in ms. */
   kill(node: string): Promise<number>;
-  /** The host's hardware starts anew, and the host with it, as by its reset button. */
+  /** Resets the host, as its reset button would. */
   reset(node: string): Promise<void>;
-  /** Runs a command on the host, reached before; code 255 if it can't be reached any more. Default deadline 300 s. */
+  /** Runs a command on a host after `reach`. The code is 255 if it is unreachable. Default timeout 300 s. */
   exec(node: string, command: readonly string[], options?: RunOptions): Promise<RunResult>;
   /** As `exec`, but rejects unless the code is 0; resolves with standard output. */
   must(node: string, command: readonly string[], options?: RunOptions): Promise<string>;
-  /** Command line for a shell on the host, for people; valid for the boot that was reached. */
+  /** A command line for an interactive shell on the host, valid for the current boot. */
   shell(node: string): string;
   /** The control socket of the host's daemon, as the test reaches it; valid for the boot that was reached. */
   socket(node: string): string;
-  /** What the host's machine says of itself from now on; valid until its QEMU ends. */
+  /** QEMU's events from now on, until it exits. */
   machineEvents(node: string): Promise<QmpEvents>;
   /** All that the host's kernel, systemd and daemons printed, over all boots. */
   console(node: string): Promise<string>;
-  /** What the host's BMC says. */
+  /** The power state that the host's BMC reports. */
   power(node: string): Promise<'on' | 'off'>;
-  /** What the host's BMC was told to do with the power, oldest first (`set power 0`), and when, ms. */
+  /** The power commands that the host's BMC has received (`set power 0`), oldest first, with times in ms. */
   orders(node: string): Promise<readonly { readonly at: number; readonly order: string }[]>;
-  /** A stuck BMC acknowledges orders and does nothing. */
+  /** A stuck BMC acknowledges commands and does nothing. */
   setStuck(node: string, stuck: boolean): Promise<void>;
-  /** The host's BMC answers nobody any more, its own host included. */
+  /** The host's BMC stops responding, even to its own host. */
   stopBmc(node: string): Promise<void>;
   /** Pulls one cable at the switch: the host sees its link go down. */
   cut(node: string, network: NetworkName): Promise<void>;
   /** Plugs it in again. */
   heal(node: string, network: NetworkName): Promise<void>;
-  /** From now on exactly these faults at the switch; cables stay plugged in. */
+  /** Replaces the faults at the switch. Cables stay plugged in. */
   setFaults(faults: readonly Fault[]): Promise<number>;
   destroy(): Promise<void>;
 }
 
 export interface VmLabOptions extends Hardware {
-  /** Of the BMCs. */
+  /** The BMC password. */
   readonly password: string;
   /** Files of each host's own disk, by path below /disk: `picket.conf/...` is its /etc/picket, `drbd.d/...` its /etc/drbd.d. */
   readonly files: (node: string) => Readonly<Record<string, string>>;
@@ -75,10 +74,10 @@ export interface VmLabOptions extends Hardware {
 
 const NODES = ['n1', 'n2'];
 const CONTROL_SOCKET = '/run/picket/control.sock';
-/** A boot takes 15 s on an idle machine, and minutes on a crowded one. */
+/** A boot takes 15 s on an idle machine, and minutes on a loaded one. */
 const BOOT_MS = 900_000;
 
-/** Builds network, disks and BMCs; no host is on yet. Rejects with what the system said, leaving nothing behind. */
+/** Builds the network, disks and BMCs, without powering on any host. Cleans up on failure. */
 export async function createVmLab({ password, files, ...hardware }: VmLabOptions): Promise<VmLab> {
   const image = await obtainImage(console.log);
   const folder = await mkdtemp(join(tmpdir(), 'picket-vm-'));
@@ -86,7 +85,7 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
   const prefix = `pv${basename(folder).slice(-6)}`;
   await mkdir(`${folder}/bin`);
   await mkdir(`${folder}/shared`);
-  // test/lab's scripts ask power.sh for everything, and here it is another one.
+  // The scripts from test/lab delegate to power.sh, which has its own version here.
   for (const name of ['chassis.sh', 'guard.sh']) {
     await cp(join(import.meta.dirname, '../lab', name), `${folder}/bin/${name}`);
   }
@@ -143,7 +142,7 @@ interface Parts {
 function assemble({ folder, prefix, password, places, destroy }: Parts): VmLab {
   const place = (node: string): BmcPlace => {
     const found = places.get(node);
-    if (found === undefined) throw new Error(`the laboratory has no host ${node}`);
+    if (found === undefined) throw new Error(`the lab has no host ${node}`);
     return found;
   };
   const own = (node: string, name: string): string => `${folder}/nodes/${place(node).node}/${name}`;

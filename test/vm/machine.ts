@@ -6,16 +6,16 @@ import type { Image } from './image/image.ts';
 import { cable, macAddress } from './network.ts';
 
 export interface MachinePlace {
-  /** The laboratory's folder. */
+  /** The lab's directory. */
   readonly lab: string;
   readonly node: string;
-  /** 0 .. */
+  /** Zero-based. */
   readonly index: number;
 }
 
 export interface Machine {
   readonly image: Image;
-  /** Folder with the installation of Picket; all hosts share it. */
+  /** The directory of the Picket installation that all hosts share. */
   readonly program: string;
   /** Files of the host's own disk, by path below /disk. */
   readonly files: Readonly<Record<string, string>>;
@@ -29,16 +29,16 @@ export interface Hardware {
   readonly disks?: readonly number[];
   /** Whether the host starts libvirt at each boot. */
   readonly guests?: boolean;
-  /** Whether Xen runs beneath the host's kernel. Default not. */
+  /** Whether the host's kernel runs on Xen. Default false. */
   readonly xen?: boolean;
-  /** Whether the host's watchdog is that of its BMC, which its kernel reaches by KCS. Default a chip of its own, and no way to the BMC. */
+  /** Whether the host uses its BMC's watchdog through KCS. By default it has a watchdog chip and no access to the BMC. */
   readonly bmcWatchdog?: boolean;
 }
 
 const DISK_MIB = 64;
-/** Memory of a Xen host that is not its own, for guests. */
+/** The memory that a Xen host reserves for guests. */
 const XEN_GUESTS_MIB = 384;
-/** Translated code of the emulated processor; without a limit each QEMU grows to 1.5 GB. */
+/** The cache for translated code. Without a limit, each QEMU grows to 1.5 GB. */
 const TRANSLATIONS_MIB = 128;
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
@@ -48,7 +48,7 @@ export const bmcSocket = (place: MachinePlace): string => own(place, 'bmc.sock')
 
 const disksOf = ({ disks = [64] }: Hardware) => disks.map((size, index) => ({ name: `drbd${index}`, size }));
 
-/** Never KVM: the laboratory also runs where there is none, or none that works. */
+/** KVM is never used, because the lab must also run where it is missing or broken. */
 function commandLine(place: MachinePlace, { image, program, hardware }: Machine): readonly string[] {
   const { lab, node, index } = place;
   const machineId = `${'0'.repeat(31)}${index + 1}`;
@@ -101,8 +101,8 @@ function plainBoot({ kernel, initrd }: Image, line: string, memory: number): rea
 }
 
 /**
- * Xen is started as a kernel, and takes the host's kernel and initial file system along as modules. Emulated (QEMU 7.2),
- * the host dies at once with SMAP, its guests after seconds with RDTSCP, and with XSAVE memory of the host went bad.
+ * Xen boots as the kernel, with the host's kernel and initrd as modules. Under emulation (QEMU 7.2), SMAP crashes the host
+ * immediately, RDTSCP crashes its guests within seconds, and XSAVE corrupts the host's memory.
  */
 function xenBoot({ xen, kernel, initrd }: Image, line: string, memory: number): readonly string[] {
   const own = `dom0_mem=${memory}M,max:${memory}M`;
@@ -115,7 +115,7 @@ function xenBoot({ xen, kernel, initrd }: Image, line: string, memory: number): 
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
-/** Makes the host's disks and writes LAB/nodes/NODE/start.sh, which becomes its QEMU. The host is off. */
+/** Creates the host's disks and writes LAB/nodes/NODE/start.sh, which runs its QEMU. The host stays off. */
 export async function makeMachine(place: MachinePlace, machine: Machine): Promise<void> {
   const source = own(place, 'disk.d');
   const files: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /**
- * The network of the virtual hosts: one namespace that is the switch, with the bridges of test/lab (lan0 and lan1 between the
- * hosts, bmc to the fence devices and to whoever drives the laboratory). A host's cable is a tap device of the same
- * name as there, so that test/lab's faults work here, too.
+ * The network of the virtual hosts. One namespace is the switch, with the bridges from test/lab: lan0 and lan1 between the
+ * hosts, and bmc for the fence devices and the test. Each cable is a tap device that is named as in test/lab, so that the
+ * same faults work here.
  */
 import { bmcAddress, NETWORKS, type NetworkName } from '#test/lab/network.ts';
 import { must } from '#test/lab/run.ts';
@@ -11,12 +11,12 @@ export function cable(network: NetworkName, node: string): string {
   return `${network}${node}`;
 }
 
-/** Locally administered, and the same after every boot: neighbours' ARP tables stay right. */
+/** Locally administered and stable across boots, so that the neighbors' ARP tables stay valid. */
 export function macAddress(network: NetworkName, index: number): string {
   return `52:54:00:77:0${NETWORKS.indexOf(network)}:0${index + 1}`;
 }
 
-/** Makes the namespace `<prefix>sw`. Needs root. Rejects with what `ip` said. */
+/** Creates the namespace `<prefix>sw`. Requires root. Rejects with the output of `ip`. */
 export async function buildVmNetwork(prefix: string, nodes: readonly string[]): Promise<void> {
   const sw = `${prefix}sw`;
   await must(['ip', 'netns', 'add', sw]);

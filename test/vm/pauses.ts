@@ -1,4 +1,4 @@
-/** How long the shared file system stands still. The stories print it and assert nothing of it; bench/README.md has the figures. */
+/** Measures how long the shared file system is blocked. The tests only print this; bench/README.md has the figures. */
 import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { createControlClient } from '#src/api/client.ts';
@@ -6,33 +6,33 @@ import { until } from '#test/lab/until.ts';
 import { PATIENCE_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
-/** Times by the clock of the host that wrote, ms. */
+/** Times in ms, on the clock of the writing host. */
 export interface Write {
   readonly began: number;
   readonly done: number;
 }
 
 const FLAG = '/run/lab-writes';
-/** The kernel's lines that tell the way from a fence to a write. */
+/** The kernel messages that mark the steps from a fence to a write. */
 const KERNEL_STEPS = /helper command|susp\(|dlm_recover \d+ generation|jid=\d+: (Looking|Done)/;
 
 async function writes(lab: VmLab, node: string, ...args: readonly string[]): Promise<readonly Write[]> {
   const program = await readFile(`${import.meta.dirname}/writer.py`, 'utf8');
-  const said = await lab.must(node, ['python3', '-c', program, ...args], { timeout: PATIENCE_MS });
-  return [...said.matchAll(/^(\d+) (\d+)$/gm)].map(([, began, done]) => ({
+  const output = await lab.must(node, ['python3', '-c', program, ...args], { timeout: PATIENCE_MS });
+  return [...output.matchAll(/^(\d+) (\d+)$/gm)].map(([, began, done]) => ({
     began: Number(began),
     done: Number(done),
   }));
 }
 
-/** Resolves when the host has appended to the file, and that is on the disk. */
+/** Resolves when the host has appended to the file and synced it. */
 export async function writeOnce(lab: VmLab, node: string, file: string): Promise<Write> {
   const [write] = await writes(lab, node, file);
-  if (write === undefined) throw new Error(`${node} has not told when it wrote ${file}`);
+  if (write === undefined) throw new Error(`${node} did not report when it wrote ${file}`);
   return write;
 }
 
-/** Prints how long after the confirmed fence that write was done, and the steps between them; nothing where it waited for no fence. */
+/** Prints the time from the confirmed fence to this write, and the steps in between, if the write waited for a fence. */
 export async function tellRecovery(lab: VmLab, node: string, { began, done }: Write): Promise<void> {
   const events = await createControlClient(lab.socket(node)).events(0);
   const fenced = events.findLast(({ name, at }) => name === 'fence.succeeded' && at > began)?.at;
@@ -53,7 +53,7 @@ export async function tellRecovery(lab: VmLab, node: string, { began, done }: Wr
   );
 }
 
-/** Prints the longest write of each host while `work` is done. They write one file, whose lock goes to and fro all the time. */
+/** Prints each host's longest write during `work`. Both write to one file, so its lock moves constantly. */
 export async function pausesDuring(lab: VmLab, what: string, work: () => Promise<void>): Promise<void> {
   const writers = Promise.all(lab.nodes.map((node) => writes(lab, node, '/images/both.log', FLAG)));
   const watched = async (): Promise<void> => {
@@ -67,7 +67,7 @@ export async function pausesDuring(lab: VmLab, what: string, work: () => Promise
   };
   const [all] = await Promise.all([writers, watched()]);
   const each = all.map((own, index) => {
-    // The first one came before.
+    // The first write precedes the work.
     const times = own.slice(1).map(({ began, done }) => done - began);
     return `${seconds(Math.max(...times))} of ${times.length} on ${lab.nodes[index]}`;
   });

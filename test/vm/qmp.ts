@@ -1,4 +1,4 @@
-/** What a QEMU says about its machine by itself (QMP events): reset, shutdown, and that the watchdog bit. */
+/** QEMU's QMP events, such as a reset, a shutdown or an expired watchdog. */
 import { connect } from 'node:net';
 import { until } from '#test/lab/until.ts';
 
@@ -15,7 +15,7 @@ export interface QmpEvents {
   close(): void;
 }
 
-/** Follows the events of a running QEMU to its end; rejects if it isn't running. */
+/** Follows the events of a QEMU until it exits. Rejects if it is not running. */
 export function followQmp(path: string): Promise<QmpEvents> {
   const seen: QmpEvent[] = [];
   let buffer = '';

@@ -1,5 +1,5 @@
 /**
- * `npm run test:lab`: installs what the laboratory needs of Debian, builds the image of its hosts, and runs test/vm.
+ * `npm run test:lab`: installs the required Debian packages, builds the host image, and runs test/vm.
  *
  * Arguments are passed on to vitest (a part of a file's name runs that file). The last line printed is always `N passed,
  * M failed`, and the exit code is 0 only if something passed and nothing failed.
@@ -15,12 +15,12 @@ const areAll = (stories: readonly string[]): boolean =>
   names.length > 0 && names.every((name) => stories.some((story) => story.includes(name)));
 /** The web page needs daemons and a browser, and no hosts. */
 const inBrowser = areAll(['browser']);
-/** Some minutes the first time, which a story in namespaces alone does not need. */
+/** The first image build takes minutes, and tests that use only namespaces do not need it. */
 const withoutMachines = inBrowser || areAll(LONG_STORIES);
 
 installPackages(inBrowser ? ['chromium'] : [...HOST_PACKAGES, 'chromium']);
 try {
-  if (process.getuid?.() !== 0) throw new Error('the laboratory of virtual machines needs root');
+  if (process.getuid?.() !== 0) throw new Error('the virtual machine lab requires root');
   if (!withoutMachines) await obtainImage(console.log);
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--config', 'vitest.vm.config.ts'];
   const child = spawn(process.execPath, [...vitest, ...process.argv.slice(2)], { stdio: 'inherit' });

@@ -1,6 +1,6 @@
 /**
- * The stories of a guest on storage that both hosts write: one DRBD device with GFS2 on it, for which Picket alone leads the kernels' lock
- * manager. Hosts lose power, cables, daemons and the file system. Each story goes on where the one before has ended.
+ * A guest on shared storage: GFS2 on one DRBD device, with Picket controlling the kernel's lock manager. Hosts lose power,
+ * links, daemons and the file system. Each test continues from the state that the previous one left.
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
@@ -15,7 +15,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
   let guest: DrbdGuest;
   let lab: VmLab;
 
-  /** A guest whose disk was a file there has seen errors. */
+  /** After a withdrawal, a guest whose disk is a file on GFS2 sees I/O errors. */
   let isWithdrawn = false;
   tellStories(
     design,
@@ -23,12 +23,12 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
       guest = made;
       lab = made.lab;
     },
-    (said) => isWithdrawn && said.includes('IO-ERROR'),
+    (text) => isWithdrawn && text.includes('IO-ERROR'),
   );
 
   const shell = (node: string, script: string): Promise<string> =>
     lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
-  /** Resolves with the checksum of what the host has written. It has the lock of its file `.held`, too. */
+  /** Resolves with the checksum of what the host has written. The host also takes the lock on its `.held` file. */
   const write = (node: string): Promise<string> =>
     shell(
       node,
@@ -38,12 +38,12 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
   const replays = async (node: string): Promise<number> =>
     [...(await shell(node, 'dmesg')).matchAll(/jid=\d+: Journal replayed in/g)].length;
 
-  /** A file system that has stood still must not have been restarted for that, with all guests on it. */
+  /** A file system that was only blocked must not have been restarted with all its guests. */
   async function hasNotFailed(node: string): Promise<void> {
     expect(await lab.console(node)).not.toMatch(/gfs2:images of \S+ failed on/);
   }
 
-  /** Resolves when both hosts have the file system mounted, each reads what the other one writes, and both copies of the disk are the same. */
+  /** Resolves when both hosts have the file system mounted, each reads its peer's writes, and both disks are in sync. */
   async function whole(on: string): Promise<void> {
     await guest.settled(on);
     for (const node of lab.nodes) {
@@ -51,14 +51,14 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
         services.every(({ state }) => state === 'started'),
       );
       const sum = await write(node);
-      // Its locks go from host to host: one that has stopped still writes with those that it has.
+      // This verifies that locks move between the hosts, because a blocked host can still write with the locks it holds.
       expect(await shell(peerOf(node), `md5sum /images/${node}.log`)).toBe(sum);
     }
   }
 
-  test('both hosts write, and each reads what the other one has written', () => whole('n1'));
+  test("both hosts write, and each reads its peer's writes", () => whole('n1'));
 
-  test('to and fro without a stop', async () => {
+  test('the guest migrates back and forth without a restart', async () => {
     const starts = await guest.starts();
     for (let round = 0; round < 2; round++) {
       await guest.migrate(peerOf(await guest.place()));
@@ -67,7 +67,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await guest.starts()).toBe(starts);
   });
 
-  test('its host loses power: the file system goes on with what that host had written, and so does the guest', async () => {
+  test("its host loses power: the file system keeps that host's writes, and the guest restarts", async () => {
     const [reached, host, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
     const peer = peerOf(host);
     const [before, sum] = [await replays(peer), await write(host)];
@@ -83,12 +83,12 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await whole(peer);
   });
 
-  test('its host is reset: the file system goes on with what that host had written, which mounts it again', async () => {
+  test("its host is reset: the file system keeps that host's writes, and the host mounts it again", async () => {
     const [reached, host, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
     const peer = peerOf(host);
     const [before, sum] = [await replays(peer), await write(host)];
     await lab.reset(host);
-    // Whether the host is back first or fenced first, that is over then.
+    // This write completes once the host has either returned or been fenced.
     await tellRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
     expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
     await guest.returned(host);
@@ -99,7 +99,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await hasNotFailed(peer);
   });
 
-  test('the replication cable is cut: one host is fenced, once, and the guest goes on', async () => {
+  test('the replication cable is cut: one host is fenced once, and the guest runs on the survivor', async () => {
     const before = await ordersOf(lab);
     await lab.cut('n2', 'lan1');
     const fenced = await until(
@@ -122,7 +122,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     });
   });
 
-  test('the daemons restart, then die: the file system stays mounted, and nobody is fenced', async () => {
+  test('the daemons restart, then die: the file system stays mounted, and no node is fenced', async () => {
     const [starts, before] = [await guest.starts(), await ordersOf(lab)];
     for (const node of lab.nodes) {
       await pausesDuring(lab, `systemctl restart picket on ${node}`, async () => {
@@ -148,7 +148,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await ordersOf(lab)).toEqual(before);
   });
 
-  test('each host is rebooted: it unmounts before, the other one writes on, and nobody is fenced', async () => {
+  test('each host is rebooted: it unmounts first, its peer keeps writing, and no node is fenced', async () => {
     const [starts, before] = [await guest.starts(), await ordersOf(lab)];
     for (const node of lab.nodes) {
       const replayed = await replays(peerOf(node));
@@ -161,23 +161,25 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     expect(await ordersOf(lab)).toEqual(before);
   });
 
-  /** Types the command as soon as the host's status says so, and answers its question with yes. */
-  async function typeWhen(node: string, said: string, command = said): Promise<void> {
-    await statusWhen(lab, node, `status to say: ${said}`, (status) => JSON.stringify(status).includes(said));
+  /** Runs the command with --yes as soon as the host's status contains the text. */
+  async function typeWhen(node: string, text: string, command = text): Promise<void> {
+    await statusWhen(lab, node, `status to contain: ${text}`, (status) =>
+      JSON.stringify(status).includes(text),
+    );
     await shell(node, `${command} --yes`);
   }
 
-  test('a blackout, and one host is back alone: after confirm-down and use-data it has all that both had written', async () => {
+  test('one host returns alone after a power outage: after confirm-down and use-data, it has all writes', async () => {
     const [reached, peer, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
     const host = peerOf(peer);
     const sums = (await write('n1')) + (await write('n2'));
-    // Else the host that is back would switch the other one on.
+    // Otherwise the returning host would power on its peer.
     await lab.setStuck(peer, true);
     await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
     await lab.powerOn(host);
     guest.boots[host] = await lab.reach(host, guest.boots[host]);
-    // Status gives that one ten minutes to boot; who has seen that it does not need not wait.
-    await typeWhen(host, `${peer} was off, and has been powered on`, `picket confirm-down ${peer}`);
+    // Picket allows the peer ten minutes to boot, but an operator who knows that it will not can skip the wait.
+    await typeWhen(host, `${peer} was off and has been powered on`, `picket confirm-down ${peer}`);
     expect(await guest.starts()).toBe(starts);
     await typeWhen(host, `picket drbd use-data r0 ${host}`);
     await guest.runsOn(host);
@@ -188,7 +190,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await guest.returned(peer);
     await whole(host);
     expect(await guest.starts()).toBe(starts + 1);
-    // Its own journal, and that of the other one.
+    // The host replays its own journal and its peer's.
     expect(await replays(host)).toBe(2);
   });
 
@@ -219,7 +221,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await whole(peer);
   });
 
-  test('in the end the file system is whole, and both disks are the same', async () => {
+  test('the file system is consistent and both disks are identical at the end', async () => {
     await shell('n1', 'picket disable web0; picket freeze storage');
     for (const node of lab.nodes) await shell(node, 'umount /images');
     await shell('n1', `fsck.gfs2 -n ${DESIGNS[design].device}`);

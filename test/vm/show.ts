@@ -1,6 +1,6 @@
 /**
- * `npm run lab DESIGN`: a guest on two virtual hosts, to look at and to break. Shows how
- * long each step took, gives a shell on each host, and removes everything at the end.
+ * `npm run lab DESIGN`: runs a guest on two virtual hosts for manual experiments. Prints the duration of each step, offers a
+ * shell on each host, and removes everything at the end.
  */
 import { createInterface } from 'node:readline/promises';
 import { installPackages } from '../packages.ts';
@@ -17,7 +17,7 @@ async function show(design: DesignName): Promise<void> {
     last = now;
   };
   console.log(
-    'Two virtual hosts are made. QEMU emulates them, so everything takes some ten times longer than on real ones.',
+    'Creating two virtual hosts. QEMU emulates them, so everything is about ten times slower than on real hosts.',
   );
   const { lab } = await createDrbdGuest(design, step);
   const over = new AbortController();
@@ -30,7 +30,7 @@ async function show(design: DesignName): Promise<void> {
     console.log('To try: picket status; picket migrate web0 n2; drbdadm status; picket fence n1 (from n2).');
     const terminal = createInterface({ input: process.stdin, output: process.stdout });
     await terminal
-      .question('\nEnter ends it and removes everything. ', { signal: over.signal })
+      .question('\nPress Enter to stop and remove everything. ', { signal: over.signal })
       .catch(() => '');
     terminal.close();
   } finally {
@@ -47,7 +47,7 @@ if (!isDesign(name) || more.length > 0) {
   console.error(`usage: npm run lab ${Object.keys(DESIGNS).join('|')}`);
   process.exitCode = 2;
 } else if (process.getuid?.() !== 0) {
-  console.error('npm run lab needs root: it makes network namespaces and virtual machines');
+  console.error('npm run lab requires root to create network namespaces and virtual machines');
   process.exitCode = 1;
 } else {
   installPackages(HOST_PACKAGES);

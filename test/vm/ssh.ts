@@ -1,9 +1,9 @@
-/** The way into a virtual host: one ssh connection per boot, over which commands run and the control socket is reached. */
+/** Access to a virtual host. One SSH connection per boot carries the commands and the control socket. */
 import { rm } from 'node:fs/promises';
 import { type RunOptions, type RunResult, run } from '#test/lab/run.ts';
 
 export interface SshPlace {
-  /** Folder of the host: the connection's socket lies there. */
+  /** The host's directory, which holds the connection's socket. */
   readonly folder: string;
   /** Namespace from which the host is reached. */
   readonly namespace: string;
@@ -13,11 +13,11 @@ export interface SshPlace {
 }
 
 const CONNECT_SECONDS = 30;
-/** On a crowded machine an emulated host takes a minute for a look at its DRBD. */
+/** On a loaded machine, an emulated host can take a minute to query DRBD. */
 const COMMAND_MS = 300_000;
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
-function ssh(place: SshPlace, words: readonly string[]): readonly string[] {
+function ssh(place: SshPlace, args: readonly string[]): readonly string[] {
   const options = {
     IdentityFile: place.identity,
     IdentitiesOnly: 'yes',
@@ -26,51 +26,51 @@ function ssh(place: SshPlace, words: readonly string[]): readonly string[] {
     LogLevel: 'ERROR',
     BatchMode: 'yes',
     ConnectTimeout: String(CONNECT_SECONDS),
-    // A host that was shot never says good-bye; but one that is merely slow is not gone.
+    // A fenced host never closes the connection, but a slow one must not be disconnected.
     ServerAliveInterval: '10',
     ServerAliveCountMax: '6',
     StreamLocalBindUnlink: 'yes',
     ControlPath: `${place.folder}/ssh`,
   };
   const settings = Object.entries(options).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
-  return ['ip', 'netns', 'exec', place.namespace, 'ssh', '-F', '/dev/null', ...settings, ...words];
+  return ['ip', 'netns', 'exec', place.namespace, 'ssh', '-F', '/dev/null', ...settings, ...args];
 }
 
-/** Command line for a shell on the host, for people. */
+/** A command line for an interactive shell on the host. */
 export function shellOf(place: SshPlace): string {
   const plain = /^[\w./:=@-]+$/;
-  const words = ssh(place, ['-t', `root@${place.address}`]);
-  return words.map((word) => (plain.test(word) ? word : quoted(word))).join(' ');
+  const args = ssh(place, ['-t', `root@${place.address}`]);
+  return args.map((word) => (plain.test(word) ? word : quoted(word))).join(' ');
 }
 
 /**
- * Tries once to connect. True: commands can be run, and the host's unix socket `from` is to be reached as `to`. The connection
- * ends with the host; connect again after its next boot.
+ * Tries once to connect, and forwards the host's Unix socket `from` to `to`. Returns whether that succeeded. The connection
+ * closes when the host goes down, so connect again after each boot.
  */
 export async function connect(
   place: SshPlace,
   forward: { readonly from: string; readonly to: string },
 ): Promise<boolean> {
   await disconnect(place);
-  const words = ['-MfN', '-L', `${forward.to}:${forward.from}`, `root@${place.address}`];
+  const args = ['-MfN', '-L', `${forward.to}:${forward.from}`, `root@${place.address}`];
   // In the background it would keep our pipes open.
-  const command = ['sh', '-c', 'exec "$@" >/dev/null 2>&1', 'ssh', ...ssh(place, words)];
+  const command = ['sh', '-c', 'exec "$@" >/dev/null 2>&1', 'ssh', ...ssh(place, args)];
   const { code } = await run(command, { timeout: 60_000 }).catch(() => ({ code: -1 }));
   return code === 0;
 }
 
-/** Ends the connection, if there is one. */
+/** Closes the connection, if there is one. */
 export async function disconnect(place: SshPlace): Promise<void> {
   await run(ssh(place, ['-O', 'exit', `root@${place.address}`])).catch(() => {});
   await rm(`${place.folder}/ssh`, { force: true });
 }
 
-/** Runs a command over the connection. Code 255: the host could not be reached, or died meanwhile. */
+/** Runs a command over the connection. Code 255 means that the host was unreachable or died during the command. */
 export function remote(
   place: SshPlace,
   command: readonly string[],
   options: RunOptions = {},
 ): Promise<RunResult> {
-  const words = [`root@${place.address}`, command.map(quoted).join(' ')];
-  return run(ssh(place, ['-T', ...words]), { timeout: COMMAND_MS, ...options });
+  const args = [`root@${place.address}`, command.map(quoted).join(' ')];
+  return run(ssh(place, ['-T', ...args]), { timeout: COMMAND_MS, ...options });
 }

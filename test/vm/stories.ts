@@ -1,4 +1,4 @@
-/** What all stories of a guest on DRBD share: its laboratory, the end after a failure, and that it never runs twice. */
+/** Shared by all tests of a guest on DRBD: the lab, skipping after a failure, and the check for a second copy. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
 import type { DesignName } from './designs.ts';
 import { createDrbdGuest, type DrbdGuest } from './drbd-guest.ts';
@@ -6,7 +6,7 @@ import type { VmLab } from './lab.ts';
 
 export const peerOf = (node: string): string => (node === 'n1' ? 'n2' : 'n1');
 
-/** What the BMCs were told since the laboratory began. */
+/** The commands that each BMC has received since the lab was created. */
 export async function ordersOf(lab: VmLab): Promise<Readonly<Record<string, readonly string[]>>> {
   const all = lab.nodes.map(async (node) => {
     return [node, (await lab.orders(node)).map(({ order }) => order)] as const;
@@ -15,28 +15,28 @@ export async function ordersOf(lab: VmLab): Promise<Readonly<Record<string, read
 }
 
 /**
- * Each story goes on where the one before has ended. `made` gets the guest before the first one. `isExpected`: whether the
- * guest had to say that, as a story has taken its disk away.
+ * Each test continues from the state that the previous one left. `made` receives the guest before the first test.
+ * `isExpected` accepts console errors that a test has caused by removing the guest's disk.
  */
 export function tellStories(
   design: DesignName,
   made: (guest: DrbdGuest) => void,
-  isExpected: (said: string) => boolean = () => false,
+  isExpected: (line: string) => boolean = () => false,
 ): void {
   let guest: DrbdGuest | undefined;
-  /** What follows would start from another state than it is written for, and wait for minutes. */
+  /** After a failure, the following tests would start from the wrong state and wait for minutes. */
   let isBroken = false;
   beforeAll(async () => {
     guest = await createDrbdGuest(design);
     made(guest);
   });
-  beforeEach(({ skip }) => skip(isBroken, 'a story before has failed'));
+  beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail') {
       isBroken = true;
       console.error(await guest?.findings());
     }
-    expect((await guest?.doubles())?.filter((said) => !isExpected(said)) ?? []).toEqual([]);
+    expect((await guest?.doubles())?.filter((line) => !isExpected(line)) ?? []).toEqual([]);
   });
   afterAll(async () => guest?.lab.destroy());
 }

@@ -27,7 +27,7 @@ let lab: VmLab;
 let boots: Record<string, string>;
 
 beforeAll(async () => {
-  // A daemon that systemd restarts must not be taken for dead meanwhile: starting it takes seconds here.
+  // A daemon takes seconds to start here, and must not be declared dead while systemd restarts it.
   lab = await createVmCluster({ rm: RM, deadtime: '600s' });
   boots = { ...(await bootTogether(lab)) };
   await statusWhen(lab, 'n2', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
@@ -37,7 +37,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => lab?.destroy());
 
-/** Properties of the unit, as systemd has them. */
+/** Properties of the unit, as systemd reports them. */
 async function unit(node: string, ...names: readonly string[]): Promise<Readonly<Record<string, string>>> {
   const text = await lab.must(node, ['systemctl', 'show', 'picket', `--property=${names.join(',')}`]);
   return Object.fromEntries(
@@ -50,7 +50,7 @@ async function unit(node: string, ...names: readonly string[]): Promise<Readonly
 const daemon = async (node: string): Promise<string> => (await unit(node, 'MainPID'))['MainPID'] ?? '';
 const program = (node: string): Promise<string> => lab.must(node, ['pgrep', '-f', '^/bin/sleep 1000000']);
 
-/** Resolves when another daemon than `before` is a member of the view of both. */
+/** Resolves when a new daemon has replaced `before` and joined a view of both nodes. */
 async function anotherDaemon(node: string, before: string): Promise<void> {
   await until(
     `another daemon on ${node}`,
@@ -65,11 +65,11 @@ async function anotherDaemon(node: string, before: string): Promise<void> {
   await statusWhen(lab, node, 'a view of both', ({ view }) => view?.members.length === 2);
 }
 
-async function nobodyWasFenced(): Promise<void> {
+async function expectNoFence(): Promise<void> {
   for (const node of lab.nodes) expect(await lab.orders(node)).toEqual([]);
 }
 
-test('systemd holds the unit for started when the daemon says so, and shows its words', async () => {
+test('systemd treats the unit as started when the daemon is ready, and shows its status text', async () => {
   const shown = await unit(
     'n1',
     'Type',
@@ -83,22 +83,22 @@ test('systemd holds the unit for started when the daemon says so, and shows its 
   expect(shown['StatusText']).not.toBe('');
 });
 
-test('a daemon that is killed is started again; what it runs is not touched, and nobody is fenced', async () => {
+test('a killed daemon is restarted without affecting its services, and no node is fenced', async () => {
   const [before, process] = [await daemon('n1'), await program('n1')];
   await lab.must('n1', ['kill', '-KILL', before]);
   await anotherDaemon('n1', before);
   expect(await program('n1')).toBe(process);
-  await nobodyWasFenced();
+  await expectNoFence();
 });
 
-test('a daemon that hangs is ended by WatchdogSec and started again', async () => {
+test('a hung daemon is killed after WatchdogSec and restarted', async () => {
   const [before, process] = [await daemon('n1'), await program('n1')];
   await lab.must('n1', ['kill', '-STOP', before]);
   await anotherDaemon('n1', before);
   const log = await lab.must('n1', ['journalctl', '-u', 'picket', '-o', 'cat', '--no-pager']);
   expect(log).toContain('Watchdog timeout');
   expect(await program('n1')).toBe(process);
-  await nobodyWasFenced();
+  await expectNoFence();
 });
 
 test('systemctl restart leaves the services as they are', async () => {
@@ -110,30 +110,32 @@ test('systemctl restart leaves the services as they are', async () => {
   expect(status && ownerOf(status, 'web')).toBe('n1');
 });
 
-test('systemctl stop moves them to the other host, and ends the unit without a failure', async () => {
+test('systemctl stop moves the services to the peer, and the unit stops without a failure', async () => {
   await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
   await statusWhen(lab, 'n2', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
   expect(await unit('n1', 'ActiveState', 'Result')).toEqual({ ActiveState: 'inactive', Result: 'success' });
-  await nobodyWasFenced();
+  await expectNoFence();
 });
 
-test('a reboot announces the leave first: the service moves, and nobody is fenced', async () => {
+test('a rebooting node leaves cleanly: the service moves, and no node is fenced', async () => {
   await lab.must('n1', ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
   await statusWhen(lab, 'n1', 'a view of both', ({ view }) => view?.members.length === 2);
   await lab.exec('n2', ['sh', '-c', 'systemctl reboot >/dev/null 2>&1 &']);
   await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
   boots['n2'] = await lab.reach('n2', boots['n2']);
   await statusWhen(lab, 'n2', 'a view of both', ({ view }) => view?.members.length === 2);
-  await nobodyWasFenced();
+  await expectNoFence();
 });
 
-test('picket reboot empties the host, has it rebooted, and waits until it takes services again', async () => {
+test('picket reboot drains and reboots the host, and waits until it can run services again', async () => {
   const before = boots['n1'];
-  const said = await lab.must('n2', ['picket', 'reboot', 'n1', '--timeout', '15m'], { timeout: PATIENCE_MS });
-  expect(said).toContain('n1 is back, and takes services again');
-  expect(said).toContain('service:web runs on n2');
+  const output = await lab.must('n2', ['picket', 'reboot', 'n1', '--timeout', '15m'], {
+    timeout: PATIENCE_MS,
+  });
+  expect(output).toContain('n1 has rejoined and can run services again');
+  expect(output).toContain('service:web is running on n2');
   boots['n1'] = await lab.reach('n1', before);
   const status = await statusWhen(lab, 'n1', 'a view of both', ({ view }) => view?.members.length === 2);
   expect(ownerOf(status, 'web')).toBe('n2');
-  await nobodyWasFenced();
+  await expectNoFence();
 });

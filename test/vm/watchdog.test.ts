@@ -1,4 +1,4 @@
-/** The watchdog of the machine itself (QEMU's i6300esb, by the kernel's own driver) bites when it must, and only then. */
+/** The hardware watchdog (QEMU's i6300esb with the kernel's driver) resets the host when it must, and only then. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, statusWhen } from './cluster.ts';
@@ -16,7 +16,7 @@ const RM = `  <rm auto_failback="off">
       <process name="web" command="/bin/sleep 1000000"/>
     </service>
   </rm>`;
-/** The watchdog is to be first: before the other host calls this one dead, and before systemd ends its daemon. */
+/** The watchdog must expire before the peer declares this host dead, and before systemd kills the daemon. */
 const DEADTIME = '240s';
 
 let lab: VmLab;
@@ -37,12 +37,12 @@ afterAll(async () => {
   await lab?.destroy();
 });
 
-/** `active` or `inactive`, as the kernel's driver has it. */
+/** `active` or `inactive`, according to the kernel's driver. */
 const state = async (): Promise<string> =>
   (await lab.must('n1', ['cat', '/sys/class/watchdog/watchdog0/state'])).trim();
 const uptime = async (): Promise<number> => Number.parseFloat(await lab.must('n1', ['cat', '/proc/uptime']));
 
-/** Resolves when the host has gone on for so long that a watchdog that runs and is not fed would have reset it twice. */
+/** Resolves when the host has stayed up for twice the watchdog timeout. */
 async function livesOn(): Promise<void> {
   const before = machine.seen.length;
   const end = (await uptime()) + 2 * TIMEOUT_S;
@@ -56,13 +56,13 @@ async function livesOn(): Promise<void> {
   expect(machine.seen.slice(before).map(({ event }) => event)).toEqual([]);
 }
 
-test('the daemon arms it with the timeout of cluster.xml', async () => {
+test('the daemon arms the watchdog with the timeout from cluster.xml', async () => {
   expect(await state()).toBe('active');
   const timeout = await lab.must('n1', ['cat', '/sys/class/watchdog/watchdog0/timeout']);
   expect(timeout.trim()).toBe(String(TIMEOUT_S));
 });
 
-test('a daemon that is killed and started again by systemd feeds it on', async () => {
+test('a daemon that is killed and restarted by systemd keeps feeding the watchdog', async () => {
   const before = (await lab.must('n1', ['pgrep', '-x', '-f', '.*picketd.mjs'])).trim();
   await lab.must('n1', ['kill', '-KILL', before]);
   await livesOn();
@@ -70,7 +70,7 @@ test('a daemon that is killed and started again by systemd feeds it on', async (
   await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
 });
 
-test('a daemon that hangs while it owns a service: the host is reset, and its service goes on', async () => {
+test('a daemon hangs while it owns a service: the host is reset, and the service is recovered', async () => {
   await lab.must('n1', ['systemctl', 'kill', '--kill-whom=main', '--signal=STOP', 'picket']);
   expect((await machine.wait('WATCHDOG', PATIENCE_MS)).data).toEqual({ action: 'reset' });
   await machine.wait('RESET', PATIENCE_MS);
@@ -80,7 +80,7 @@ test('a daemon that hangs while it owns a service: the host is reset, and its se
   await statusWhen(lab, 'n2', 'web again', (status) => ownerOf(status, 'web') !== undefined);
 });
 
-test('a daemon that has given everything away stops it when it ends', async () => {
+test('a daemon that has handed over all services disarms the watchdog when it exits', async () => {
   await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
   await statusWhen(lab, 'n2', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
   expect(await state()).toBe('inactive');

@@ -1,7 +1,7 @@
 /**
- * A guest of Xen on its own DRBD device: it starts, stops, dies, reboots and moves, and is never in two places. libvirt's driver
- * for Xen can't cancel a migration, and calls a guest off that arrives or reboots. Each story goes on where the one
- * before has ended.
+ * A Xen guest on its own DRBD device starts, stops, crashes, reboots and migrates, and never runs twice. libvirt's Xen driver
+ * cannot cancel a migration, and reports an arriving or rebooting guest as off. Each test continues from the state that the
+ * previous one left.
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
@@ -44,10 +44,10 @@ const goneFrom = (node: string): Promise<true> =>
     500,
   );
 
-/** Resolves when the guest is on its way to that host. */
+/** Resolves when the guest is migrating to that host. */
 const arrives = (node: string): Promise<true> =>
   until(
-    `the guest on its way to ${node}`,
+    `the migration to ${node}`,
     async () => {
       const { stdout } = await lab.exec(node, ['virsh', '-c', 'xen:///', 'domjobinfo', 'web0']);
       return stdout.includes('Unbounded') ? (true as const) : undefined;
@@ -67,7 +67,7 @@ test('it stops by its power button, and starts again from its disk', async () =>
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-test('it dies: it is started again', async () => {
+test('it is restarted after a crash', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
   await shell(host, 'xl destroy web0');
   await startsAgain(starts);
@@ -75,7 +75,7 @@ test('it dies: it is started again', async () => {
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-test('it reboots: nobody gets in its way', async () => {
+test('Picket does not interfere when it reboots', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
   await shell(host, 'virsh -c xen:/// reboot web0');
   await startsAgain(starts);
@@ -86,7 +86,7 @@ test('it reboots: nobody gets in its way', async () => {
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-test('to and fro without a stop; afterwards one Primary is allowed, each time', async () => {
+test('it migrates back and forth, and only one Primary is allowed after each migration', async () => {
   const starts = await guest.starts();
   for (let round = 0; round < 20; round++) {
     const to = peerOf(await guest.place());
@@ -97,7 +97,7 @@ test('to and fro without a stop; afterwards one Primary is allowed, each time', 
   expect(await guest.starts()).toBe(starts);
 });
 
-test('a target without memory for it is not tried', async () => {
+test('a target without enough memory is not tried', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
   const peer = peerOf(host);
   await shell(
@@ -106,7 +106,7 @@ test('a target without memory for it is not tried', async () => {
      xl create -p /run/other`,
   );
   const { code, message } = await guest.order(peer, host);
-  expect(message).toMatch(/too little memory/);
+  expect(message).toMatch(/not enough memory/);
   expect(code).not.toBe('SUCCESS');
   await shell(peer, 'xl destroy other');
   await guest.ticks();
@@ -114,7 +114,7 @@ test('a target without memory for it is not tried', async () => {
   expect(await guest.starts()).toBe(starts);
 });
 
-test('an operator stops it while it moves: that is waited for, and then it is off on both', async () => {
+test('a stop waits for the migration, and leaves the guest off on both hosts', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
   const peer = peerOf(host);
   const moving = guest.order(peer, peer).catch(String);
@@ -129,7 +129,7 @@ test('an operator stops it while it moves: that is waited for, and then it is of
   expect(await guest.starts()).toBe(starts + 1);
 });
 
-test('all daemons die while it moves: it goes on, here or there, and nobody is fenced', async () => {
+test('all daemons die during a migration: it keeps running on one host, and no node is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await orders()];
   const peer = peerOf(host);
   const moving = guest.order(peer, peer).catch(String);
@@ -145,7 +145,7 @@ test('all daemons die while it moves: it goes on, here or there, and nobody is f
 });
 
 test.each(['source', 'target'])(
-  'the %s loses power while it moves: it goes on from its disk',
+  'the %s loses power during a migration: it recovers on the survivor',
   async (which) => {
     const [host, reached] = [await guest.place(), await guest.ticks()];
     const victim = which === 'source' ? host : peerOf(host);
@@ -160,7 +160,7 @@ test.each(['source', 'target'])(
   },
 );
 
-test('its host loses power: it goes on from its disk on the other one, once that host is off', async () => {
+test('its host loses power: it boots from its disk on the peer once that host is off', async () => {
   const [reached, host, starts] = [await guest.ticks(), await guest.place(), await guest.starts()];
   const killed = await lab.kill(host);
   await guest.runsOn(peerOf(host));
@@ -171,7 +171,7 @@ test('its host loses power: it goes on from its disk on the other one, once that
   await guest.settled(peerOf(host));
 });
 
-test('its host is drained for a reboot: it moves away, and home when its disk there is up to date', async () => {
+test('its host is drained for a reboot: it migrates away, and fails back after the resync', async () => {
   if ((await guest.place()) !== 'n1') await guest.migrate('n1');
   await guest.settled('n1');
   const starts = await guest.starts();

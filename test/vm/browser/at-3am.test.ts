@@ -1,4 +1,4 @@
-/** The staged failures of test/integration in a browser: the first screen of each node's page has the cause, its time and the commands. */
+/** The failures from test/integration in a browser. Each page must show the cause, time and commands without scrolling. */
 import type { Page } from 'playwright-core';
 import { afterAll, describe } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
@@ -12,13 +12,13 @@ useBrowser();
 
 const LAPTOP = { viewport: { width: 1280, height: 800 } };
 interface Open {
-  /** The way to the daemon, which is another one after each boot. */
+  /** The daemon's socket, whose path changes with each boot. */
   readonly socket: string;
   readonly visit: Promise<Visit>;
   readonly ends: (() => void | Promise<void>)[];
 }
 
-/** The page of each node stays open from one failure to the next, as on a wall. */
+/** The page of each node stays open from one failure to the next, as on a wall display. */
 const open = new Map<string, Open>();
 
 async function close(one: Open | undefined): Promise<void> {
@@ -36,7 +36,7 @@ async function pageOf(node: string, socket: string): Promise<Visit> {
   return visit;
 }
 
-/** Texts of the elements that are seen in full without scrolling. */
+/** The text of the elements that are fully visible without scrolling. */
 function onFirstScreen(page: Page, selector: string): Promise<readonly string[]> {
   return page
     .locator(selector)
@@ -47,7 +47,7 @@ function onFirstScreen(page: Page, selector: string): Promise<readonly string[]>
     );
 }
 
-/** Times and counts go on between two looks, and the page may set a clause as a paragraph of its own. */
+/** Times and counts change between two checks, and the page may show a clause as a separate paragraph. */
 const letters = (text: string): string => text.toLowerCase().replaceAll(/[^a-z]/g, '');
 
 const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
@@ -56,17 +56,19 @@ const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
   const parts = await onFirstScreen(page, '.troubles li, .nodes .why');
   const commands = await onFirstScreen(page, '.command');
   const clauses = cause.split(/[;:.] /).map(letters);
-  // The line about redundancy stands for a warning that begins the same, and says in two words what follows from it.
-  const told = parts.find((part) =>
-    clauses
-      .slice(0, part.startsWith('no redundancy') ? 1 : undefined)
-      .every((clause) => letters(part).includes(clause)),
+  // The redundancy line replaces the standby warning, and words it differently.
+  const summary = cause.replace(/^(\S+) was put in standby by (\S+) .*/, '$1 in standby (requested by $2)');
+  const shortClauses = summary.split(/[;:.] /, 1).map(letters);
+  const shown = parts.find((part) =>
+    (part.startsWith('no redundancy') ? shortClauses : clauses).every((clause) =>
+      letters(part).includes(clause),
+    ),
   );
-  // Of a node that is away the page, like the text of status, has the way back, and not the ping that follows it in JSON.
+  // For an offline node, the page shows the command that brings it back, but not the ping that follows in JSON.
   const wanted = steps.filter(({ command }, index) => index === 0 || command[0] !== 'ping');
   const missed = [
-    ...(told === undefined ? [`the cause: ${cause}`] : []),
-    ...(told === undefined || /since \d\d:\d\d/.test(told) ? [] : ['since when']),
+    ...(shown === undefined ? [`the cause: ${cause}`] : []),
+    ...(shown === undefined || /since \d\d:\d\d/.test(shown) ? [] : ['the start time']),
     ...wanted.map(commandLine).filter((line) => !commands.includes(line)),
   ].map((what) => `the page lacks ${what}`);
   return [

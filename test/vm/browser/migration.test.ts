@@ -1,4 +1,4 @@
-/** A real guest is moved from the page, which shows how far it is. */
+/** Migrates a real guest from the web page, which shows the progress. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createGuestHosts } from '#test/lab/guest-hosts.ts';
 import { SOCKET } from '#test/lab/picket.ts';
@@ -7,7 +7,7 @@ import { startWeb, useBrowser } from './visit.ts';
 
 useBrowser();
 
-test('a guest migrates by a click, with its progress, and goes on without a boot', async () => {
+test('a click migrates a guest, with a progress bar and without a reboot', async () => {
   // 64 MiB take 13 s at that speed.
   const hosts = await createGuestHosts({
     shop: { home: 'n1', fill: 64, attributes: { migrate_bandwidth: '5' } },

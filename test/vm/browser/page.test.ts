@@ -1,4 +1,4 @@
-/** The web page in a real browser, over real daemons: what a person sees, and what a click does. */
+/** The web page in a real browser, with real daemons. */
 import { expect, test } from 'vitest';
 import { createCluster, type TestCluster } from '#test/daemon/harness.ts';
 import { until } from '#test/lab/until.ts';
@@ -6,7 +6,7 @@ import { startWeb, useBrowser } from './visit.ts';
 
 useBrowser();
 
-/** Services that are started on the node, as its part of the page shows them. */
+/** Selects the services that the page shows as started on the node. */
 const on = (node: string): string => `article[aria-label="${node}"] .services .short .id`;
 
 async function runningPair(): Promise<TestCluster> {
@@ -15,7 +15,7 @@ async function runningPair(): Promise<TestCluster> {
   return cluster;
 }
 
-test('a failover is seen as it happens, without a new look at the page, and told afterwards', async () => {
+test('a failover appears live without a reload, and is summarized afterwards', async () => {
   const cluster = await runningPair();
   const { page, complaints } = await startWeb(cluster.socket('n2'))('look');
   await page.locator(on('n1'), { hasText: 'service:a' }).waitFor();
@@ -26,16 +26,16 @@ test('a failover is seen as it happens, without a new look at the page, and told
   await page.locator(on('n2'), { hasText: 'service:a' }).waitFor();
   const failover = page.locator('.failovers article').first();
   await failover.locator('.start').waitFor();
-  expect(await failover.textContent()).toMatch(/^n1 .* to notice, .* fence, .* start\. a -> n2/);
+  expect(await failover.textContent()).toMatch(/^n1 .* detection, .* fence, .* start\. a -> n2/);
   await failover.locator('summary').click();
   await failover.locator('td', { hasText: 'node.fenced' }).first().waitFor();
   expect(await page.evaluate('window.since')).toBe('before');
-  // Whoever may only look finds nothing to give.
+  // A read-only user sees no command buttons.
   expect(await page.getByRole('button', { name: 'Lock' }).count()).toBe(0);
   expect(complaints).toEqual([]);
 });
 
-test('a fence asks for the name of the node, and its course and end are shown', async () => {
+test('a fence asks for the name of the node, and shows its progress and result', async () => {
   const cluster = await runningPair();
   const { page, complaints } = await startWeb(cluster.socket('n2'))('command');
   await page.locator('article[aria-label="n1"] .head').click();
@@ -44,7 +44,7 @@ test('a fence asks for the name of the node, and its course and end are shown', 
   await question.getByText('n1 will be powered off and on again. It owns service:a.').waitFor();
   await question.locator('input').fill('n2');
   await question.locator('button.go').click();
-  await question.getByText("nothing was done: the node's name is n1").waitFor();
+  await question.getByText('nothing was done: the name you typed does not match n1').waitFor();
   expect(await cluster.shots()).toEqual([]);
   await question.locator('button').click();
   await page.locator('#panel button', { hasText: 'Fence and reboot' }).click();
@@ -56,18 +56,18 @@ test('a fence asks for the name of the node, and its course and end are shown', 
   expect(complaints.filter((text) => !text.includes('409'))).toEqual([]);
 });
 
-test('all nodes are gone through, and each failure is played, by a click', async () => {
+test('buttons run the checks and simulate the failures', async () => {
   const cluster = await runningPair();
   const { page, complaints } = await startWeb(cluster.socket('n1'))('command');
-  await page.getByRole('button', { name: 'Go through all nodes' }).click();
+  await page.getByRole('button', { name: 'Run checks' }).click();
   await page.locator('.findings').waitFor();
-  await page.getByRole('button', { name: 'Play each failure' }).click();
+  await page.getByRole('button', { name: 'Simulate failures' }).click();
   await page.locator('td', { hasText: 'n1 crashes' }).first().waitFor({ timeout: 300_000 });
   expect(await cluster.shots()).toEqual([]);
   expect(complaints).toEqual([]);
 });
 
-test('by keyboard: a service is found, asked about and restarted', async () => {
+test('a service can be selected, inspected and restarted with the keyboard', async () => {
   const cluster = await runningPair();
   const { page } = await startWeb(cluster.socket('n1'))('command', {
     viewport: { width: 390, height: 800 },
@@ -80,7 +80,7 @@ test('by keyboard: a service is found, asked about and restarted', async () => {
     return (await focused()).includes('service:a') ? true : undefined;
   });
   await page.keyboard.press('Enter');
-  await page.locator('#panel', { hasText: 'service:a runs on n1' }).waitFor();
+  await page.locator('#panel', { hasText: 'service:a is running on n1' }).waitFor();
   await page.locator('#panel button', { hasText: 'Restart' }).focus();
   await page.keyboard.press('Enter');
   await page.locator('#question .go').focus();
@@ -92,7 +92,7 @@ test('by keyboard: a service is found, asked about and restarted', async () => {
   expect(await page.evaluate('document.documentElement.scrollWidth <= innerWidth')).toBe(true);
 });
 
-test('while its first answer is on its way the page does not say that there is no connection', async () => {
+test('the page does not report a lost connection while its first request is pending', async () => {
   const cluster = await runningPair();
   const { page } = await startWeb(cluster.socket('n2'))('look');
   await page.locator('.verdict').waitFor();
@@ -101,7 +101,7 @@ test('while its first answer is on its way the page does not say that there is n
   expect(await page.locator('.banner').count()).toBe(0);
 });
 
-test('while picketd is away the page says what to do, and goes on by itself', async () => {
+test('while picketd is down, the page shows a remedy, and it recovers automatically', async () => {
   const cluster = await createCluster({
     heartbeat: 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"',
   });

@@ -1,4 +1,4 @@
-/** The web page of a node in Chromium, as a user has it. */
+/** Opens the web page of a node in Chromium. */
 import { spawn } from 'node:child_process';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
@@ -19,11 +19,11 @@ export function useBrowser(): void {
 
 export interface Visit {
   readonly page: Page;
-  /** What the browser had against the page: errors, and what its policy has kept out. */
+  /** Browser errors, including content that the security policy has blocked. */
   readonly complaints: readonly string[];
 }
 
-/** Starts picket-web beside the daemon with that control socket; it ends with the test, or as `atEnd` says. Returns what opens its page. */
+/** Starts picket-web for this control socket until the test ends or `atEnd` fires. Returns a function that opens the page. */
 export function startWeb(
   socket: string,
   atEnd: (end: () => void | Promise<void>) => void = onTestFinished,

@@ -1,9 +1,9 @@
-/** Folders that take minutes to make, kept outside of the repository and made again when what they are made of changes. */
+/** Directories that take minutes to build. They are kept outside the repository, and rebuilt when their inputs change. */
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Where they are: $PICKET_LAB_CACHE, or picket-lab in $XDG_CACHE_HOME or else in /var/cache. */
+/** $PICKET_LAB_CACHE, or picket-lab in $XDG_CACHE_HOME or else in /var/cache. */
 function cacheFolder(): string {
   const { PICKET_LAB_CACHE: own, XDG_CACHE_HOME: caches } = process.env;
   return own ?? join(caches ?? '/var/cache', 'picket-lab');
@@ -13,8 +13,8 @@ const exists = async (path: string): Promise<boolean> =>
   (await stat(path).catch(() => undefined)) !== undefined;
 
 /**
- * Resolves with the folder NAME-KEY of the cache; if it isn't there, `make` fills it first. What is there is complete: an
- * attempt that fails leaves nothing, and of two at once one is kept.
+ * Resolves with the cache directory NAME-KEY, which `make` fills first if it is missing. A cached directory is always
+ * complete. A failed build leaves nothing, and only one of two concurrent builds is kept.
  */
 export async function cached(
   name: string,

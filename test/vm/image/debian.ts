@@ -1,4 +1,4 @@
-/** What the image is made of: Debian's packages in one archive, and its kernel with the modules that are needed. */
+/** The inputs of the image: Debian's packages in one archive, and its kernel with the required modules. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { must } from '#test/lab/run.ts';
@@ -11,7 +11,7 @@ export interface Debian {
   readonly root: string;
   /** Uncompressed. */
   readonly kernel: string;
-  /** Folder with lib/modules/VERSION. */
+  /** The directory that contains lib/modules/VERSION. */
   readonly modules: string;
   readonly version: string;
 }
@@ -23,12 +23,12 @@ const NEEDLESS = ['man', 'doc', 'locale', 'info'].map(
 );
 
 /**
- * Resolves with Debian as it was when it was first asked for; remove the folder `debian-...` of the cache for today's
- * versions. Fetches 250 MB by the machine's own package sources.
+ * Resolves with the Debian system from the first call. To update it, remove the `debian-...` directory from the cache.
+ * Downloads 250 MB from the machine's own package sources.
  */
-export async function obtainDebian(say: (line: string) => void): Promise<Debian> {
+export async function obtainDebian(report: (line: string) => void): Promise<Debian> {
   const folder = await cached('debian', [SUITE, KERNEL_PACKAGE, ...NODE_PACKAGES], async (work) => {
-    say(`Fetching Debian ${SUITE} for the virtual hosts (some minutes, once) ...`);
+    report(`Fetching Debian ${SUITE} for the virtual hosts (some minutes, once) ...`);
     await fetchKernel(work);
     await must(
       [
@@ -90,7 +90,7 @@ async function fetchKernel(work: string, apt: readonly string[] = []): Promise<v
   await rm(tree, { recursive: true });
 }
 
-/** The machine's own sources, which reach a mirror from here; those of other projects have nothing that is needed. */
+/** The machine's own Debian sources, which are known to be reachable. Third-party sources are not needed. */
 export async function packageSources(): Promise<readonly string[]> {
   const folder = '/etc/apt/sources.list.d';
   const names = await readdir(folder).catch(() => []);

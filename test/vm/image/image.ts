@@ -16,24 +16,24 @@ export interface Image {
   readonly initrd: string;
   /** squashfs. */
   readonly root: string;
-  /** The hypervisor, uncompressed, for hosts that run it beneath their kernel. */
+  /** The uncompressed hypervisor, for Xen hosts. */
   readonly xen: string;
 }
 
-/** Folder of the guest for Xen in the hosts' file system: vmlinux and initrd. */
+/** The directory on the hosts with the Xen guest's vmlinux and initrd. */
 export const XEN_GUEST = '/usr/share/lab-guest';
 
 const HERE = import.meta.dirname;
 const MINUTES = 60_000;
 
-/** Resolves with the image; whatever of it isn't there is built first. Needs root. */
-export async function obtainImage(say: (line: string) => void = () => {}): Promise<Image> {
-  const debian = await obtainDebian(say);
+/** Resolves with the image, and builds any missing parts first. Requires root. */
+export async function obtainImage(report: (line: string) => void = () => {}): Promise<Image> {
+  const debian = await obtainDebian(report);
   const folder = await cached(
     'image',
     [debian.root, debian.version, ...(await ingredients())],
     async (work) => {
-      say('Building the image of the virtual hosts ...');
+      report('Building the image of the virtual hosts ...');
       const root = `${work}/root`;
       await mkdir(root);
       await must(['tar', '-C', root, '-xf', debian.root], { timeout: 5 * MINUTES });
@@ -57,7 +57,7 @@ export async function obtainImage(say: (line: string) => void = () => {}): Promi
   };
 }
 
-/** Everything in this folder. */
+/** The contents of all files in this directory. */
 async function ingredients(): Promise<readonly (string | Buffer)[]> {
   const entries = await readdir(HERE, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
@@ -67,7 +67,7 @@ async function ingredients(): Promise<readonly (string | Buffer)[]> {
   return each.flat();
 }
 
-/** The files of these modules and of all they need, each after those it needs. */
+/** The files of these modules and their dependencies, in load order. */
 async function moduleFiles(
   { modules, version }: Debian,
   names: readonly string[],

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { must } from '#test/lab/run.ts';
 
 export interface InitrdParts {
-  /** Files by path below /, with what is copied there; `init` is started. */
+  /** The source of each file, by its path below /. The kernel runs `init`. */
   readonly files: Readonly<Record<string, string>>;
   /** Files of kernel modules, in the order in which `init` is to load them: /modules/order names them. */
   readonly modules: readonly string[];

@@ -1,4 +1,4 @@
-/** What of Debian the laboratory of virtual machines is made of: on the machine that runs it, and inside the machines. */
+/** The Debian packages that the virtual machine lab needs, on the test machine and in the virtual hosts. */
 
 /** Installed by `npm run test:lab` if it is root and they are missing. */
 export const HOST_PACKAGES: readonly string[] = [
@@ -7,7 +7,7 @@ export const HOST_PACKAGES: readonly string[] = [
   ...['iputils-ping', 'binutils'],
 ];
 
-/** Of every virtual host. The programs of Picket come from the checkout instead (install.ts). */
+/** Installed on every virtual host. Picket itself comes from the checkout (install.ts). */
 export const NODE_PACKAGES: readonly string[] = [
   ...['systemd', 'systemd-sysv', 'udev', 'kmod', 'iproute2', 'iputils-ping', 'procps', 'psmisc'],
   ...['openssh-server', 'e2fsprogs', 'util-linux', 'drbd-utils'],
@@ -15,11 +15,11 @@ export const NODE_PACKAGES: readonly string[] = [
   ...['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'systemd-container'],
   // Not dlm-controld, which brings corosync.
   ...['gfs2-utils', 'lvm2', 'lvm2-lockd'],
-  // Asleep unless a host is started with Xen beneath it.
+  // These are inactive unless a host boots with Xen.
   ...['xen-system-amd64', 'qemu-system-xen', 'libvirt-daemon-driver-xen'],
 ];
 
-/** Whatever they depend on comes along. */
+/** Their dependencies are included automatically. */
 export const KERNEL_MODULES: readonly string[] = [
   ...['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'squashfs', 'overlay', '9pnet_virtio', '9p'],
   ...['ext4', 'crypto-crc32c', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4'],
@@ -27,7 +27,7 @@ export const KERNEL_MODULES: readonly string[] = [
   ...['ipmi_si', 'ipmi_devintf', 'ipmi_watchdog'],
   ...['xenfs', 'xen-privcmd', 'xen-evtchn', 'xen-gntdev', 'xen-gntalloc', 'xen-blkback'],
 ];
-/** Of a guest of Xen. */
+/** For the Xen guest. */
 export const XEN_GUEST_MODULES: readonly string[] = ['xen-blkfront'];
 /** The ones the initial file system needs to find the real one. */
 export const EARLY_MODULES: readonly string[] = [
@@ -39,5 +39,5 @@ export const EARLY_MODULES: readonly string[] = [
   '9p',
 ];
 
-/** Its dependency is the kernel of the day. */
+/** A metapackage that depends on the current kernel. */
 export const KERNEL_PACKAGE = 'linux-image-amd64';

@@ -1,4 +1,4 @@
-/** Takes the kernel out of the file that boot loaders want, so that QEMU can start it without one. */
+/** Extracts the kernel from a bzImage, so that QEMU can start it without a boot loader. */
 
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { zstdDecompressSync } from 'node:zlib';
@@ -23,7 +23,7 @@ export async function unpackKernel(bzImage: string, to: string): Promise<void> {
     return writeFile(to, zstdDecompressSync(data.subarray(start, start + length - 4)));
   if (magic !== XZ) throw new Error(`${bzImage} is compressed with something else than xz (${magic})`);
   await writeFile(`${to}.xz`, data.subarray(start, start + length));
-  // Behind the stream stands its length, which is none of xz's business.
+  // The stream is followed by its length, which xz must ignore.
   await must(['sh', '-c', 'xz -dc --single-stream "$0.xz" >"$0"', to], { timeout: 120_000 });
   await rm(`${to}.xz`);
 }
