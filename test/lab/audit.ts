@@ -1,4 +1,4 @@
-/** Safety violations that a missed deadline may hide in any cluster of real daemons (../deadline.ts). Pure. */
+/** Safety violations that a missed deadline may hide in any cluster of real daemons (../deadline.ts). */
 
 /** Node.js or V8 aborted, or a supervisor of the lab saw picketd exit with anything but 0, 1 or SIGKILL. */
 const ABORTED =

@@ -1,4 +1,4 @@
-/** Two hosts of the lab with libvirt and real daemons, without guests; libvirt's hook is installed as an administrator would. */
+/** Two lab hosts with libvirt, its hook and real daemons, but without guests. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from './control.ts';
@@ -13,19 +13,19 @@ const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '
 export interface BareHosts {
   readonly lab: Lab;
   readonly libvirt: LibvirtHosts;
-  /** The command line on that node. */
-  picket(node: string, ...words: readonly string[]): Promise<RunResult>;
-  /** virsh on that node; rejects when it fails. Its standard output, trimmed. */
-  virsh(node: string, ...words: readonly string[]): Promise<string>;
+  /** Runs `picket` on the node. */
+  picket(node: string, ...args: readonly string[]): Promise<RunResult>;
+  /** Runs virsh on the node and resolves with its trimmed output. Rejects if it fails. */
+  virsh(node: string, ...args: readonly string[]): Promise<string>;
   status(node: string): Promise<StatusDocument>;
   /** Resolves when all nodes are in one view. */
   together(): Promise<void>;
-  /** Resolves when that service is started there, as any node says. */
+  /** Resolves when any node reports the service as started there. */
   startedOn(service: string, node: string): Promise<void>;
   boot(): Promise<void>;
 }
 
-/** `rm`: the element <rm>. Boots nothing. `hook` false: libvirt has no hook. `before`: shell lines of every boot. */
+/** Boots nothing. `rm` is the <rm> element, `hook: false` omits the hook, and `before` is a script for every boot. */
 export async function createBareHosts(
   rm: string,
   { hook = true, before = '', deadtime = TIMING.deadtime } = {},
@@ -48,11 +48,11 @@ export async function createBareHosts(
   const hosts: BareHosts = {
     lab,
     libvirt,
-    picket: (node, ...words) =>
-      lab.exec(node, [`${ROOT}/bin/picket`, '--socket', SOCKET, ...words], { timeout: 60_000 }),
-    async virsh(node, ...words) {
-      const { code, stdout, stderr } = await libvirt.virsh(node, ...words);
-      if (code !== 0) throw new Error(`${node}: virsh ${words.join(' ')}: ${stderr}`);
+    picket: (node, ...args) =>
+      lab.exec(node, [`${ROOT}/bin/picket`, '--socket', SOCKET, ...args], { timeout: 60_000 }),
+    async virsh(node, ...args) {
+      const { code, stdout, stderr } = await libvirt.virsh(node, ...args);
+      if (code !== 0) throw new Error(`${node}: virsh ${args.join(' ')}: ${stderr}`);
       return stdout.trim();
     },
     status,

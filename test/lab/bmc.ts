@@ -9,7 +9,7 @@ import { until } from './until.ts';
 
 /** The BMC's only administrator. */
 export const BMC_USER = 'admin';
-/** One with the same password who may look, but not switch. */
+/** A user with the same password, but without power control. */
 export const BMC_VIEWER = 'viewer';
 
 const EMULATOR = `mc_setbmc 0x20
@@ -28,7 +28,7 @@ export interface BmcPlace {
 }
 
 export interface SmallBmcChoice {
-  /** Timeout with which a feeding by its file arms its watchdog: that of <watchdog> in cluster.xml. */
+  /** The timeout with which a write to the watchdog file arms the watchdog. It must match <watchdog> in cluster.xml. */
   readonly watchdogMs?: number;
   /** See SmallBmcOptions. */
   readonly hostSocket?: string;
@@ -58,9 +58,9 @@ ${auths.join('\n')}
 `;
 }
 
-/** Writes its files, and gives its command line. */
+/** Writes the files for ipmi_sim and returns its command line. */
 async function prepareIpmiSim(place: BmcPlace, password: string, folder: string): Promise<readonly string[]> {
-  // The simulator keeps users in its state folder: an old password would survive a new configuration.
+  // The simulator keeps users in its state directory, where an old password would survive a new configuration.
   await rm(`${folder}/state`, { recursive: true, force: true });
   await mkdir(`${folder}/state`);
   await writeFile(`${folder}/lan.conf`, configuration(place, password));
@@ -92,7 +92,7 @@ async function prepareSmallBmc(
   return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${folder}/settings.json`];
 }
 
-/** Starts the BMC (again) with this password; resolves when it answers. Rejects after 10 s, with its output. */
+/** Starts or restarts the BMC with this password, and resolves when it responds. Rejects with its output after 10 s. */
 export async function startBmc(place: BmcPlace, password: string): Promise<void> {
   const folder = `${place.lab}/bmc/${place.node}`;
   await stopBmc(place);
@@ -118,7 +118,7 @@ export async function startBmc(place: BmcPlace, password: string): Promise<void>
   );
 }
 
-/** From now on nothing listens on its port. Resolves when the process is gone. */
+/** Stops the BMC, which closes its port. Resolves when the process has exited. */
 export async function stopBmc(place: BmcPlace): Promise<void> {
   const pid = await pidOf(place);
   if (pid === undefined) return;
@@ -137,8 +137,8 @@ async function pidOf({ lab, node }: BmcPlace): Promise<number | undefined> {
   return line.includes(folder) ? pid : undefined;
 }
 
-/** ipmitool against this BMC, from the switch. The password goes by environment, as it does everywhere. */
-export function ipmitool(place: BmcPlace, password: string, words: readonly string[]) {
+/** Runs ipmitool against this BMC from the switch, with the password in the environment. */
+export function ipmitool(place: BmcPlace, password: string, args: readonly string[]) {
   const options = [
     '-I',
     'lanplus',
@@ -154,7 +154,7 @@ export function ipmitool(place: BmcPlace, password: string, words: readonly stri
     BMC_USER,
     '-E',
   ];
-  return run(['ip', 'netns', 'exec', `${place.prefix}sw`, 'ipmitool', ...options, ...words], {
+  return run(['ip', 'netns', 'exec', `${place.prefix}sw`, 'ipmitool', ...options, ...args], {
     env: { IPMI_PASSWORD: password },
   });
 }

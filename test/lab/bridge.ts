@@ -1,6 +1,6 @@
-/** A bridge for guests on a host of the lab: `brv`, whose way out is the port `pkout`, cabled to `pkwall`. */
+/** A guest bridge on a lab host: `brv`, whose uplink port `pkout` is connected to `pkwall`. */
 
-/** A bridge with two ports: the way out, and the tap of a guest that holds it open as QEMU does. */
+/** A bridge with two ports: the uplink, and a guest's tap that is held open as QEMU would hold it. */
 export const BRIDGE = `ip link add pkout type veth peer name pkwall
 ip link add brv type bridge stp_state 0 forward_delay 0
 ip link set pkout master brv; ip link set pkwall up; ip link set pkout up; ip link set brv up

@@ -1,4 +1,4 @@
-/** A Debian that has nothing but what a host of the lab needs to boot, in place of the system of this machine. */
+/** A minimal Debian system for lab hosts, in place of this machine's system. */
 import { mkdir } from 'node:fs/promises';
 import { cached } from '#test/vm/image/cache.ts';
 import { packageSources } from '#test/vm/image/debian.ts';
@@ -8,7 +8,7 @@ import { must } from './run.ts';
 const PACKAGES = ['systemd', 'systemd-sysv', 'dbus', 'iproute2', 'iputils-ping', 'ipmitool', 'procps', 'rpm'];
 const MINUTES = 60_000;
 
-/** Before the hosts boot. Some minutes the first time. */
+/** Call this before the hosts boot. The first call takes minutes. */
 export async function putCleanDebian(lab: Lab): Promise<void> {
   const folder = await cached('clean-debian', PACKAGES, async (work) => {
     const options = ['--mode=root', '--variant=minbase', `--include=${PACKAGES.join(',')}`];

@@ -1,11 +1,11 @@
-/** The daemon's control socket as a test sees it: status, events, and waiting for them with a deadline. */
+/** A test client for the daemon's control socket: status, events, and waits with a deadline. */
 
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { missedDeadline } from '#test/deadline.ts';
 
-/** Rejects when the daemon does not answer within 5 s. */
+/** Rejects if the daemon does not respond within 5 s. */
 export function getStatus(socketPath: string): Promise<StatusDocument> {
   return new Promise((resolve, reject) => {
     const request = get({ socketPath, path: '/v1/status', timeout: 5_000 }, (response) => {
@@ -27,7 +27,7 @@ export function getStatus(socketPath: string): Promise<StatusDocument> {
 export interface Events {
   /** All events so far, oldest first. */
   readonly seen: readonly ClusterEvent[];
-  /** Resolves with the first event, past or future, that fits; rejects after `deadline` ms with all that was seen. */
+  /** Resolves with the first matching event, past or future. Rejects with all events after `deadline` ms. */
   wait(what: string, fits: (event: ClusterEvent) => boolean, deadline?: number): Promise<ClusterEvent>;
   close(): void;
 }
@@ -38,9 +38,8 @@ const RETRY_MS = 20;
 const PER_START = 1_000_000_000;
 
 /**
- * Follows a daemon's events from its first one on; with its folder `state`, without those of earlier runs. The socket need not
- * be there yet: it is tried again until the first connection. After that the end of the stream is the end (the daemon died);
- * what was seen stays.
+ * Follows a daemon's events from the first one. With its `state` directory, events from earlier runs are skipped. The first
+ * connection is retried until the socket exists. After that, the stream ends when the daemon dies, and `seen` is kept.
  */
 export function followEvents(socketPath: string, state?: string): Events {
   const seen: ClusterEvent[] = [];
@@ -51,7 +50,7 @@ export function followEvents(socketPath: string, state?: string): Events {
   const connect = (): void => {
     const request = get({ socketPath, path: `/v1/events/stream?after=${last}` }, (response) => {
       let buffer = '';
-      // The daemon has counted its start before it has a socket.
+      // The daemon increments its start counter before it creates the socket.
       const start = state === undefined ? 0 : Number(readFileSync(`${state}/starts`, 'utf8')) * PER_START;
       response.setEncoding('utf8');
       response.on('data', (data: string) => {

@@ -1,4 +1,4 @@
-/** The laboratory's DRBD keeps the rules of the real one, so that what Picket does with it there is worth something. */
+/** The lab's DRBD follows the rules of the real one, which makes the tests that use it meaningful. */
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -24,7 +24,7 @@ beforeAll(async () => {
   for (const node of lab.nodes) await lab.install(node, `${drbd.boot(node)}\n`);
   await Promise.all(lab.nodes.map(boot));
 });
-/** A resource of its own for each test, connected and Primary on n1. */
+/** Each test has its own resource, connected and Primary on n1. */
 beforeEach(async ({ skip }) => {
   skip(missing !== undefined, missing);
   count += 1;
@@ -33,45 +33,50 @@ beforeEach(async ({ skip }) => {
   await drbd.addResource(name);
   await handlerAnswers(7);
   await bothUp();
-  await says('n1', 'drbdadm primary', 0);
+  await expectOutput('n1', 'drbdadm primary', 0);
 });
 afterAll(async () => {
   await drbd?.close();
   expect(drbd?.splits ?? []).toEqual([]);
-  // Whoever uses these loop devices next must be able to write them.
+  // The loop devices must be writable for their next user.
   const used = lab?.nodes.flatMap((node) => [`${lab.folder}/nodes/${node}/libvirt/luns/${name}`]) ?? [];
   for (const device of used) expect(await must(['blockdev', '--getro', device])).toBe('0\n');
   await lab?.destroy();
 });
 
-/** Resolves when the host has its DRBD. */
+/** Resolves when DRBD is available on the host. */
 async function boot(node: string): Promise<void> {
   await lab.boot(node);
   const socket = await lab.inside(node, '/run/drbd.sock');
   await until(`DRBD of ${node}`, () => (existsSync(socket) ? true : undefined));
 }
 
-/** What the fence-peer handler ends with, from its next call on. */
+/** Sets the exit code of the fence-peer handler, from its next call on. */
 async function handlerAnswers(code: number): Promise<void> {
   await writeFile(`${lab.shared}/handler`, `exit ${code}`);
 }
 
-/** The last call of a handler for the test's resource: those of earlier tests may still lose their peers. */
+/** The last handler call for this test's resource. Resources from earlier tests may still lose their peers. */
 const lastCall = (): (typeof drbd)['calls'][number] | undefined =>
   drbd.calls.findLast(({ resource }) => resource === name);
 
-/** Runs the command for the test's resource; its words must be as given. */
-async function says(node: string, command: string, code: number, words: string | RegExp = ''): Promise<void> {
+/** Runs the command for the test's resource, and asserts its exit code and output. */
+async function expectOutput(
+  node: string,
+  command: string,
+  code: number,
+  expected: string | RegExp = '',
+): Promise<void> {
   const result = await lab.exec(node, [...command.split(' '), name]);
   expect({ command, code: result.code, said: result.stdout + result.stderr }).toEqual({
     command,
     code,
-    said: typeof words === 'string' ? words : expect.stringMatching(words),
+    said: typeof expected === 'string' ? expected : expect.stringMatching(expected),
   });
 }
 
 async function bothUp(): Promise<void> {
-  await Promise.all(lab.nodes.map((node) => says(node, 'drbdadm adjust', 0)));
+  await Promise.all(lab.nodes.map((node) => expectOutput(node, 'drbdadm adjust', 0)));
   await Promise.all(lab.nodes.map((node) => upToDate(node)));
 }
 
@@ -81,7 +86,7 @@ async function upToDate(node: string): Promise<void> {
   );
 }
 
-/** Blocks that a process on the node has written, one after the other, as long as the device takes them. */
+/** Counts the blocks that a process on the node writes continuously, as long as the device accepts them. */
 async function writer(node: string): Promise<() => Promise<number>> {
   const file = `${lab.shared}/${name}.written`;
   await writeFile(file, '');
@@ -90,28 +95,28 @@ async function writer(node: string): Promise<() => Promise<number>> {
   return async () => (await readFile(file, 'utf8')).length;
 }
 
-test('one side is Primary, both only while that is allowed; the texts and codes are those of DRBD 8.4', async () => {
-  await says(
+test('two Primaries are possible only while allowed, with the messages and codes of DRBD 8.4', async () => {
+  await expectOutput(
     'n2',
     'drbdadm primary',
     11,
     /State change failed: \(-1\) Multiple primaries not allowed by config/,
   );
-  await says('n1', 'drbdadm net-options --allow-two-primaries=yes', 0);
+  await expectOutput('n1', 'drbdadm net-options --allow-two-primaries=yes', 0);
   expect(drbd.side('n2', name).allowTwoPrimaries).toBe(true);
-  await says('n2', 'drbdadm primary', 0);
-  await says('n1', 'drbdadm role', 0, 'Primary/Primary\n');
-  await says(
+  await expectOutput('n2', 'drbdadm primary', 0);
+  await expectOutput('n1', 'drbdadm role', 0, 'Primary/Primary\n');
+  await expectOutput(
     'n1',
     'drbdadm net-options --allow-two-primaries=no',
     10,
     /^\?\?: Failure: \(164\) Can not clear allow_two_primaries/,
   );
-  await says('n1', 'drbdadm secondary', 0);
-  await says('n2', 'drbdadm net-options --allow-two-primaries=no', 0);
+  await expectOutput('n1', 'drbdadm secondary', 0);
+  await expectOutput('n2', 'drbdadm net-options --allow-two-primaries=no', 0);
   expect(drbd.side('n1', name).allowTwoPrimaries).toBe(false);
-  await says('n1', 'drbdadm primary', 11, /\(-1\)/);
-  await says(
+  await expectOutput('n1', 'drbdadm primary', 11, /\(-1\)/);
+  await expectOutput(
     'n2',
     'drbdsetup status',
     0,
@@ -122,31 +127,36 @@ test('one side is Primary, both only while that is allowed; the texts and codes 
 
 `,
   );
-  await says('n2', 'drbdsetup status --json', 20, /unrecognized option/);
-  await says('n2', 'drbdsetup show', 0, /fencing +\tresource-and-stonith;/);
-  await says('n2', 'drbdadm sh-minor', 0, `${count - 1}\n`);
-  await says('n2', 'drbdadm primary unknown', 1, "'unknown' not defined in your config (for this host).\n");
+  await expectOutput('n2', 'drbdsetup status --json', 20, /unrecognized option/);
+  await expectOutput('n2', 'drbdsetup show', 0, /fencing +\tresource-and-stonith;/);
+  await expectOutput('n2', 'drbdadm sh-minor', 0, `${count - 1}\n`);
+  await expectOutput(
+    'n2',
+    'drbdadm primary unknown',
+    1,
+    "'unknown' not defined in your config (for this host).\n",
+  );
 });
 
-test('a guest can write its disk where it is Primary, which it is as long as somebody has it open', async () => {
+test('a disk is writable only on the Primary, which cannot be demoted while the disk is open', async () => {
   for (const node of lab.nodes) await guest.define(node);
   const refused = await libvirt.virsh('n2', 'start', name);
   expect(refused.stderr).toMatch(/read.only|Permission denied/i);
   expect((await libvirt.virsh('n1', 'start', name)).stderr).toBe('');
   await guest.ticks();
-  await says('n1', 'drbdadm secondary', 11, /\(-12\) Device is held open by someone/);
-  await says('n1', 'drbdadm down', 11, /\(-12\)/);
+  await expectOutput('n1', 'drbdadm secondary', 11, /\(-12\) Device is held open by someone/);
+  await expectOutput('n1', 'drbdadm down', 11, /\(-12\)/);
   await libvirt.virsh('n1', 'destroy', name);
-  await says('n1', 'drbdadm secondary', 0);
+  await expectOutput('n1', 'drbdadm secondary', 0);
 });
 
-test('a Primary that loses its peer writes nothing until the handler says 7 or the peer is back', async () => {
+test('a Primary that loses its peer writes nothing until the handler exits with 7 or the peer returns', async () => {
   const written = await writer('n1');
   await handlerAnswers(1);
   drbd.cut();
   await drbd.when('n1', name, 'frozen', ({ suspended }) => suspended.has('fencing'));
   await until('the end of the handler', () => (lastCall()?.code === 1 ? true : undefined));
-  await says(
+  await expectOutput(
     'n1',
     'drbdsetup status',
     0,
@@ -157,7 +167,7 @@ test('a Primary that loses its peer writes nothing until the handler says 7 or t
 `,
   );
   const before = await written();
-  await says('n2', 'drbdadm primary', 11, /\(-7\) Refusing to be Primary while peer is not outdated/);
+  await expectOutput('n2', 'drbdadm primary', 11, /\(-7\) Refusing to be Primary while peer is not outdated/);
   expect(await written()).toBe(before);
   drbd.heal();
   await until('a write', async () => ((await written()) > before ? true : undefined));
@@ -175,7 +185,7 @@ test('a Primary that loses its peer writes nothing until the handler says 7 or t
   drbd.setResyncTime(1_000);
   drbd.heal();
   await drbd.when('n2', name, 'old', ({ disk }) => disk === 'Inconsistent');
-  await says(
+  await expectOutput(
     'n2',
     'drbdsetup status',
     0,
@@ -184,48 +194,48 @@ test('a Primary that loses its peer writes nothing until the handler says 7 or t
   await upToDate('n2');
 });
 
-test('a host that dies is replaced after the handler; one that boots alone does not know whether its data is old', async () => {
+test('a dead host is replaced after the handler, and a host that boots alone may have stale data', async () => {
   await lab.powerOff('n1');
-  await says('n2', 'drbdadm primary', 11, /\(-7\) Refusing to be Primary while peer is not outdated/);
+  await expectOutput('n2', 'drbdadm primary', 11, /\(-7\) Refusing to be Primary while peer is not outdated/);
   expect(lastCall()).toEqual({ node: 'n2', resource: name, handler: 'fence-peer', code: 7 });
-  await says('n2', 'drbdadm primary', 0);
-  await says('n2', 'drbdadm dstate', 0, 'UpToDate/Outdated\n');
+  await expectOutput('n2', 'drbdadm primary', 0);
+  await expectOutput('n2', 'drbdadm dstate', 0, 'UpToDate/Outdated\n');
   await lab.powerOff('n2');
   await boot('n1');
-  await says('n1', 'drbdadm adjust', 0);
-  await says('n1', 'drbdadm dstate', 0, 'Consistent/DUnknown\n');
+  await expectOutput('n1', 'drbdadm adjust', 0);
+  await expectOutput('n1', 'drbdadm dstate', 0, 'Consistent/DUnknown\n');
   await handlerAnswers(1);
-  await says('n1', 'drbdadm primary', 17, /\(-2\) Need access to UpToDate data/);
+  await expectOutput('n1', 'drbdadm primary', 17, /\(-2\) Need access to UpToDate data/);
   await boot('n2');
-  await says('n2', 'drbdadm adjust', 0);
+  await expectOutput('n2', 'drbdadm adjust', 0);
   await drbd.when('n1', name, 'old', ({ disk }) => disk === 'Inconsistent');
   await upToDate('n1');
 });
 
-test('a split brain is found, and settled by an administrator only', async () => {
+test('a split brain is detected, and only an administrator can resolve it', async () => {
   drbd.diverge(name);
   for (const node of lab.nodes) await lab.exec(node, ['drbdadm', 'connect', name]);
   for (const node of lab.nodes) await drbd.when(node, name, 'refused', ({ link }) => link === 'StandAlone');
   await until('the split-brain handler', () => lastCall()?.handler === 'split-brain' || undefined);
-  await says('n2', 'drbdsetup status', 0, `${name} role:Secondary\n  disk:UpToDate\n\n`);
-  await says('n2', 'drbdadm connect --discard-my-data', 0);
-  await says('n1', 'drbdadm connect', 0);
+  await expectOutput('n2', 'drbdsetup status', 0, `${name} role:Secondary\n  disk:UpToDate\n\n`);
+  await expectOutput('n2', 'drbdadm connect --discard-my-data', 0);
+  await expectOutput('n1', 'drbdadm connect', 0);
   await drbd.when('n2', name, 'old', ({ disk }) => disk === 'Inconsistent');
   await upToDate('n2');
 });
 
-test('a failed disk is replaced while the guest works on that of the peer', async () => {
+test("a failed disk is replaced while the guest uses the peer's disk", async () => {
   const written = await writer('n1');
   drbd.failDisk('n1', name);
-  await says('n1', 'drbdadm dstate', 0, 'Diskless/UpToDate\n');
+  await expectOutput('n1', 'drbdadm dstate', 0, 'Diskless/UpToDate\n');
   const before = await written();
   await until('a write', async () => ((await written()) > before ? true : undefined));
-  await says('n1', 'drbdadm adjust', 0);
+  await expectOutput('n1', 'drbdadm adjust', 0);
   await drbd.when('n1', name, 'being filled', ({ resync }) => resync?.state === 'SyncTarget');
   await upToDate('n1');
 });
 
-test('events2 tells what there is, then what changes, and is silent otherwise', async () => {
+test('events2 prints the current state, and then only changes', async () => {
   const file = `${lab.shared}/${name}.events`;
   await lab.exec('n1', ['sh', '-c', `drbdsetup events2 ${name} >${file} 2>&1 </dev/null &`]);
   const lines = async (): Promise<readonly string[]> =>
@@ -239,7 +249,7 @@ test('events2 tells what there is, then what changes, and is silent otherwise', 
     `exists peer-device ${peer} volume:0 replication:Established peer-disk:UpToDate resync-suspended:no`,
     'exists -',
   ]);
-  await says('n2', 'drbdadm down', 0);
+  await expectOutput('n2', 'drbdadm down', 0);
   await until('the change', async () => ((await lines()).length >= 7 ? true : undefined));
   expect((await lines()).slice(5)).toEqual([
     `change connection ${peer} connection:Connecting role:Unknown`,

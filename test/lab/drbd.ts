@@ -1,6 +1,6 @@
 /**
- * DRBD for hosts of the lab that share one kernel without its module: `drbdadm` and `drbdsetup` for every program of a host, devices
- * that only a Primary can write, frozen I/O, the real fence-peer handler. The rules are those of DRBD 8.4 (drbd/resource.ts).
+ * DRBD for lab hosts, whose shared kernel lacks the module. It provides `drbdadm` and `drbdsetup`, devices that only a Primary
+ * can write, suspended I/O, and calls to the real fence-peer handler. The rules are those of DRBD 8.4 (drbd/resource.ts).
  */
 import { chmod, copyFile, mkdir, readlink } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -14,14 +14,14 @@ import type { Lab } from './lab.ts';
 import { libvirtMissing } from './libvirt.ts';
 import { until } from './until.ts';
 
-/** As packaging/drbd has them. */
+/** The handlers from packaging/drbd. */
 const HANDLERS: Readonly<Record<string, string>> = {
   'fence-peer': `${PICKET_HOME}/bin/picket-drbd-fence-peer --timeout 60`,
   'unfence-peer': `${PICKET_HOME}/bin/picket-drbd-unfence-peer unfence-peer`,
   'after-resync-target': `${PICKET_HOME}/bin/picket-drbd-unfence-peer after-resync-target`,
 };
 const HANDLER_LIMIT_MS = 700_000;
-/** How long a silent peer goes unnoticed: a Secondary writes nothing that would remain unanswered, and asks every 2 s, as packaged. */
+/** The time to detect a silent peer. A Secondary has no pending writes, and pings every 2 s with the packaged settings. */
 const LOST_MS = { Primary: 1_000, Secondary: 3_500 };
 
 export interface HandlerCall {
@@ -33,12 +33,12 @@ export interface HandlerCall {
 }
 
 export interface LabDrbd {
-  /** The command for a host's script that gives it DRBD. All resources are down then. */
+  /** The command that sets up DRBD in a host's boot script. All resources start down. */
   boot(node: string): string;
-  /** A resource over the disks of that name that the hosts have (LibvirtHosts); both have the same data. */
+  /** Adds a resource on the hosts' disks with this name (LibvirtHosts). Both sides have the same data. */
   addResource(name: string): Promise<void>;
   side(node: string, resource: string): Side;
-  /** Resolves as soon as the host has the resource like that. */
+  /** Resolves as soon as the resource's state on the host matches. */
   when(
     node: string,
     resource: string,
@@ -46,27 +46,27 @@ export interface LabDrbd {
     fits: (side: Side) => boolean,
     within?: number,
   ): Promise<Side>;
-  /** No replication from now on; each side notices at once. Cut cables and faults of the lab do the same, later. */
+  /** Stops replication, which both sides detect immediately. Cut cables and lab faults are detected after a delay. */
   cut(): void;
   heal(): void;
   /** How long a resync takes from now on, ms. Default 300. */
   setResyncTime(ms: number): void;
-  /** The disk fails under DRBD, which goes on with that of the peer. `drbdadm adjust` finds an empty one in its place. */
+  /** Fails the backing disk, so DRBD continues with the peer's disk. `drbdadm adjust` then finds an empty replacement. */
   failDisk(node: string, resource: string): void;
   /** Split brain: each side has data that the other lacks, and they are not connected. */
   diverge(resource: string): void;
   /** Handlers of DRBD in the order of their calls. */
   readonly calls: readonly HandlerCall[];
-  /** Every time that both sides could write without each other, in words. Nothing may ever bring that about. */
+  /** Describes each time that both sides could write independently, which must never happen. */
   readonly splits: readonly string[];
-  /** Before the lab is destroyed: the hosts have no DRBD from then on, and their devices are as they were. */
+  /** Call this before the lab is destroyed. It removes DRBD from the hosts and restores their devices. */
   close(): Promise<void>;
 }
 
 interface Follower {
   readonly node: string;
   tell(line: string): void;
-  /** What has changed since the last call. */
+  /** Reports the changes since the last call. */
   update(): void;
 }
 
@@ -75,7 +75,7 @@ export async function drbdMissing(): Promise<string | undefined> {
   return (await libvirtMissing()) ?? freezeMissing();
 }
 
-/** Before the first boot of the lab's two hosts. `handlers`: commands in place of Picket's own. */
+/** Call this before the first boot of the lab's two hosts. `handlers` replaces Picket's own handlers. */
 export async function installDrbd(
   lab: Lab,
   handlers: Readonly<Record<string, string>> = HANDLERS,
@@ -86,9 +86,9 @@ export async function installDrbd(
     string,
     { readonly resource: Resource; readonly devices: ReadonlyMap<string, string> }
   >();
-  /** Ids of their pid 1, from the first command of a boot until they die. */
+  /** The PID of each host's init process, from the first command of a boot until the host dies. */
   const hosts = new Map<string, Promise<number>>();
-  /** Hosts that hear their peer. */
+  /** Hosts that can reach their peer. */
   const reached = new Set<string>();
   const followers = new Set<Follower>();
   const sockets = new Set<Socket>();
@@ -114,7 +114,7 @@ export async function installDrbd(
     return host === undefined ? [] : holdersBelow(host, device);
   };
 
-  /** From the first word of a boot until the host dies. */
+  /** Watches a host from the first command of a boot until it dies. */
   async function attend(node: string): Promise<void> {
     const found = hosts.get(node);
     if (found !== undefined) return void (await found);
@@ -226,9 +226,9 @@ export async function installDrbd(
     socket.once('close', () => followers.delete(follower));
   }
 
-  /** A command goes on when whoever asked for it is gone, as in the kernel. */
-  async function serve(node: string, words: readonly string[], socket: Socket): Promise<void> {
-    const [tool, ...rest] = words;
+  /** As in the kernel, a command continues even if its caller has exited. */
+  async function serve(node: string, args: readonly string[], socket: Socket): Promise<void> {
+    const [tool, ...rest] = args;
     await attend(node);
     if (tool === 'drbdsetup' && rest[0] === 'events2') return follow(node, rest[1] ?? 'all', socket);
     const host: ToolHost = {
@@ -246,7 +246,7 @@ export async function installDrbd(
         sockets.add(socket);
         socket.on('error', () => {});
         socket.once('close', () => sockets.delete(socket));
-        // A question is one short line, so it comes in one piece.
+        // A request is one short line, so it arrives in one piece.
         socket.once('data', (line) => {
           serve(node, line.toString().trimEnd().split('\t'), socket).catch((error: unknown) =>
             socket.end(`e${String(error).replaceAll('\n', ' ')}\n=20\n`),
@@ -330,7 +330,7 @@ export async function installDrbd(
   };
 }
 
-/** Each line with its mark, as the tools (drbd/drbdadm) read it. */
+/** Prefixes each line with the mark that the tools (drbd/drbdadm) expect. */
 function marked(mark: string, text = ''): string {
   return text === '' ? '' : `${text.replace(/\n$/, '').replaceAll(/^/gm, mark)}\n`;
 }

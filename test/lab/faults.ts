@@ -1,6 +1,6 @@
 /**
- * Faults of the lab's switch that leave every cable plugged in: nobody's kernel notices, packets just don't arrive. One
- * nftables ruleset of the bridges, replaced as a whole, so that a partition of five nodes happens at one instant.
+ * Faults at the lab's switch that drop packets without affecting the carrier. They form one nftables ruleset that is replaced
+ * atomically, so that a partition of five nodes happens at one instant.
  */
 import type { NetworkName } from './network.ts';
 import { must } from './run.ts';
@@ -9,17 +9,17 @@ import { must } from './run.ts';
 export interface Fault {
   readonly from: string;
   readonly to: string;
-  /** How many of a hundred are lost, by chance; all of them without it. */
+  /** The percentage of packets that are dropped at random. Default 100. */
   readonly percent?: number;
-  /** Only IP packets of more bytes than this are lost: a smaller MTU on the way, of which the hosts know nothing. */
+  /** Drops only IP packets longer than this, like a smaller MTU that the hosts are unaware of. */
   readonly longerThan?: number;
-  /** Default: the heartbeat links, not the way to the BMCs. */
+  /** Default: the heartbeat links, but not the BMC network. */
   readonly networks?: readonly NetworkName[];
 }
 
 const HEARTBEAT_LINKS: readonly NetworkName[] = ['lan0', 'lan1'];
 
-/** No node of one group hears a node of another; inside a group all is well. */
+/** Drops all traffic between the groups, and none within a group. */
 export function partition(...groups: readonly (readonly string[])[]): readonly Fault[] {
   return groups.flatMap((group) => {
     const others = groups.filter((other) => other !== group).flat();
@@ -52,14 +52,14 @@ ${rules.join('\n')}
 `;
 }
 
-/** From now on exactly these faults; none with an empty list. Resolves with the time just before, ms since 1970. */
+/** Replaces all faults. Resolves with the time just before the change, in ms since 1970. */
 export async function applyFaults(prefix: string, faults: readonly Fault[]): Promise<number> {
   const at = Date.now();
   await must(['ip', 'netns', 'exec', `${prefix}sw`, 'nft', '-f', '-'], { input: ruleset(faults) });
   return at;
 }
 
-/** From now on exactly these addresses at the switch hear nothing of what is sent to them; none with an empty list. */
+/** Drops all traffic to exactly these addresses at the switch. */
 export async function silence(prefix: string, addresses: readonly string[]): Promise<void> {
   const rules = addresses.map((address) => `    ip daddr ${address} drop`);
   const input = `table inet silence

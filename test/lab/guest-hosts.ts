@@ -1,7 +1,4 @@
-/**
- * Two hosts of the lab with libvirt and real daemons that keep guests, one cluster.xml on both, and a watch of where each
- * guest executes.
- */
+/** Two lab hosts with libvirt, real daemons that manage guests, and a watch that records where each guest runs. */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -25,11 +22,11 @@ import type { RunResult } from './run.ts';
 import { until } from './until.ts';
 
 export interface GuestPlan extends GuestOptions {
-  /** The node it prefers; it stays where it is while it can. */
+  /** The preferred node. The guest does not fail back by default. */
   readonly home: string;
-  /** Of its <vm>, besides those that every guest of the lab needs. */
+  /** Additional attributes of its <vm>. */
   readonly attributes?: Readonly<Record<string, string>>;
-  /** In its <vm>. */
+  /** Child elements of its <vm>. */
   readonly elements?: string;
   /** Its disk is a DRBD resource of its name, which belongs to the same service. */
   readonly drbd?: boolean;
@@ -49,21 +46,21 @@ export interface GuestHosts {
   status(node: string): Promise<StatusDocument>;
   /** The daemon of that node, as clients reach it; until the node dies. */
   control(node: string): Promise<ControlClient>;
-  /** SIGKILL to the daemon alone, which systemd would start again at once. Its guests go on. */
+  /** Kills only the daemon and restarts it immediately, as systemd would. Its guests keep running. */
   crashDaemon(node: string): Promise<void>;
-  /** The command line on that node. */
-  picket(node: string, ...words: readonly string[]): Promise<RunResult>;
-  /** Resolves with what `picket status` prints on that node as soon as that fits. */
+  /** Runs `picket` on the node. */
+  picket(node: string, ...args: readonly string[]): Promise<RunResult>;
+  /** Resolves with the output of `picket status` on the node as soon as it matches. */
   says(node: string, pattern: RegExp, within?: number): Promise<string>;
-  /** Resolves when that node has it that the guest is started there, or anywhere. */
+  /** Resolves when the guest is reported as started on that node, or on any node. */
   started(name: string, on?: string, within?: number): Promise<void>;
-  /** Resolves when both are members, and sure of each other. */
+  /** Resolves when both nodes are members of a confirmed view. */
   together(): Promise<void>;
-  /** Rejects if a guest ever executed twice, or counted back, by what the hosts and the guests themselves said. */
+  /** Rejects if the hosts or the guests show that a guest ran twice, or that its counter decreased. */
   neverTwice(): Promise<void>;
   /** How often the guest has booted. */
   boots(name: string): Promise<number>;
-  /** What the daemons logged, for a failure's message. */
+  /** The daemons' logs, for failure messages. */
   logs(): Promise<string>;
   destroy(): Promise<void>;
 }
@@ -100,7 +97,7 @@ function rmXml(vms: readonly string[], attributes: string): string {
 const daemonScript = (lab: Lab, node: string, home?: string): string =>
   `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node, home)}\n`;
 
-/** Builds the lab, boots both nodes, and resolves when every guest runs at home. `rm`: attributes of <rm>; `picket`: another installation. */
+/** Boots both nodes and waits until every guest runs at home. `rm` has attributes for <rm>, `picket` another installation. */
 export async function createGuestHosts(
   plans: Readonly<Record<string, GuestPlan>>,
   rm = '',
@@ -118,9 +115,9 @@ export async function createGuestHosts(
     await writeKey(lab);
     await writeCluster(lab, {
       name: 'guests',
-      // Deadtime well above what a loaded machine makes a healthy node wait.
+      // The deadtime is well above the delays that a loaded machine causes.
       timing: { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '20s' },
-      // No node is shot that could shoot back.
+      // These tests never fence a node that could fence back.
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
       fence: { agent: 'fence_ipmi' },
       rm: rmXml(
@@ -168,8 +165,8 @@ function assemble(
     for (const node of lab.nodes) if (await lab.alive(node)) return node;
     throw new Error('no node is on');
   };
-  const picket: GuestHosts['picket'] = (node, ...words) =>
-    lab.exec(node, [process.execPath, `${ROOT}/src/apps/cli/picket.ts`, '--socket', SOCKET, ...words], {
+  const picket: GuestHosts['picket'] = (node, ...args) =>
+    lab.exec(node, [process.execPath, `${ROOT}/src/apps/cli/picket.ts`, '--socket', SOCKET, ...args], {
       timeout: 120_000,
     });
   return {
@@ -202,11 +199,11 @@ function assemble(
     picket,
     async says(node, pattern, within) {
       let last = '';
-      const look = async (): Promise<string | undefined> => {
+      const check = async (): Promise<string | undefined> => {
         last = (await picket(node, 'status')).stdout;
         return pattern.test(last) ? last : undefined;
       };
-      return await until(`status of ${node} with ${pattern}`, look, within, () => last);
+      return await until(`status of ${node} with ${pattern}`, check, within, () => last);
     },
     async started(name, on, within = 60_000) {
       let last: unknown;
@@ -255,7 +252,7 @@ function assemble(
   };
 }
 
-/** What a guest says when another copy writes its disk, and what it could not say if there were one copy. */
+/** Finds evidence of a second copy on a guest's console: a split-brain report, or an impossible count. */
 export function brokenCounts(name: string, lines: readonly ConsoleLine[]): readonly string[] {
   let last = 0;
   return lines.flatMap(({ word, count }) => {

@@ -1,21 +1,21 @@
 /**
- * Asks the libvirt of every host, all the time, which guests execute there: whether one ever did on two hosts at once, and
- * where it was. Nothing of Picket's own word goes into this. A guest that is paused does not execute.
+ * Continuously polls libvirt on every host to record where each guest runs, and whether one ever ran on two hosts. It does not
+ * rely on anything that Picket reports. A paused guest is not treated as running.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from './lab.ts';
 import { openVirsh, type VirshShell } from './virsh-shell.ts';
 
 const PAUSE_MS = 50;
-/** A host that answers later is not waited for: its libvirt hangs or it just died. */
-const PATIENCE_MS = 1_000;
+/** A slower host is skipped, because its libvirt is hung or it has just died. */
+const TIMEOUT_MS = 1_000;
 
 export interface GuestWatch {
-  /** Every time that a guest was found executing on two hosts, in words; none is what S1 demands. */
+  /** Describes each time that a guest was found running on two hosts. Invariant S1 requires that there are none. */
   readonly doubles: readonly string[];
   /** Where it executed, one entry for each change: `['n1', 'n2']` = first on n1, then on n2. */
   places(guest: string): readonly string[];
-  /** How often all hosts were asked so far, each of them having answered. */
+  /** The number of rounds in which every host responded. */
   rounds(): number;
   /** The last round is over when it resolves. */
   stop(): Promise<void>;
@@ -29,12 +29,12 @@ export function watchGuests(lab: Lab): GuestWatch {
   let rounds = 0;
   let stopped = false;
 
-  /** The guests that execute there; undefined if nobody tells. */
+  /** The guests that run on the node; undefined if libvirt does not respond. */
   async function running(node: string): Promise<ReadonlySet<string> | undefined> {
     try {
       const shell = shells.get(node) ?? (await openVirsh(lab, node));
       shells.set(node, shell);
-      const answer = await shell.ask('list --name --state-running', PATIENCE_MS);
+      const answer = await shell.ask('list --name --state-running', TIMEOUT_MS);
       if (answer.includes('error:')) throw new Error(answer);
       return new Set(answer.split('\n').filter((name) => name !== ''));
     } catch {
@@ -44,7 +44,7 @@ export function watchGuests(lab: Lab): GuestWatch {
     }
   }
 
-  /** One after the other, and whoever said first that a guest runs is asked again: only then both had it at one instant. */
+  /** The hosts are queried in sequence, so the first one is queried again to prove that both ran the guest simultaneously. */
   async function round(): Promise<void> {
     const seen = new Map<string, string>();
     let all = true;

@@ -1,4 +1,4 @@
-/** The lab itself, driven by plain ipmitool and fence_ipmilan: what the other tests rely on is true. */
+/** Verifies the lab behavior that other tests rely on, using plain ipmitool and fence_ipmilan. */
 import { access, readFile, rm } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loss, partition } from './faults.ts';
@@ -33,7 +33,7 @@ function fence(action: string, more: Readonly<Record<string, string>> = {}): Pro
   return lab.exec('n1', ['fence_ipmilan'], { input: lines.join('') });
 }
 const boots = async (node: string): Promise<number> => (await lab.output(node)).split('\n').length - 1;
-/** A kernel that lives refuses a closed port at once; a dead one says nothing. */
+/** A running kernel refuses a closed port immediately, and a dead one does not respond. */
 const reaches = async (from: string, address: string): Promise<boolean> =>
   (await lab.exec(from, ['timeout', '1', 'bash', '-c', `</dev/tcp/${address}/1`])).stderr.includes('refused');
 
@@ -45,7 +45,7 @@ test.skipIf(missing)('nodes reach each other on every network, and have names of
 });
 
 test.skipIf(missing)(
-  'fence_ipmilan turns a node off and on again; off kills all of it, on is another boot',
+  'fence_ipmilan powers a node off, which kills all its processes, and on, which starts a new boot',
   async () => {
     expect((await fence('status')).code).toBe(0);
     const before = await readFile(lab.bootIdFile('n2'), 'utf8');
@@ -71,7 +71,7 @@ test.skipIf(missing)('a wrong password is refused and changes nothing', async ()
   expect((await fence('status')).code).toBe(0);
 });
 
-test.skipIf(missing)('a stuck BMC acknowledges the order and does nothing', async () => {
+test.skipIf(missing)('a stuck BMC acknowledges the command and does nothing', async () => {
   await lab.setStuck('n2', true);
   const words = [
     '-I',
@@ -93,7 +93,7 @@ test.skipIf(missing)('a stuck BMC acknowledges the order and does nothing', asyn
   expect(await lab.power('n2')).toBe('on');
 });
 
-test.skipIf(missing)('a slow BMC says ok at once and cuts the power later', async () => {
+test.skipIf(missing)('a slow BMC acknowledges immediately and cuts the power later', async () => {
   await lab.setBootDelay('n2', 'never');
   await lab.setSlow('n2', { off: 1 });
   expect((await fence('off', { power_timeout: '20' })).code).toBe(0);
@@ -109,7 +109,7 @@ test.skipIf(missing)('a slow BMC says ok at once and cuts the power later', asyn
   await lab.boot('n2');
 });
 
-test.skipIf(missing)('a killed node falls silent while its BMC still says on', async () => {
+test.skipIf(missing)('a killed node stops responding while its BMC still reports on', async () => {
   await lab.kill('n2');
   expect(await lab.alive('n2')).toBe(false);
   expect(await reaches('n1', lab.address('n2', 'lan1'))).toBe(false);
@@ -124,7 +124,7 @@ test.skipIf(missing)('cut cables stay cut over a boot until they are plugged in 
   expect(await reaches('n1', lab.address('n2', 'lan0'))).toBe(false);
   expect(await reaches('n1', lab.address('n2', 'bmc'))).toBe(true);
   await lab.powerOff('n2');
-  // The dead answer to nobody, whatever is plugged in.
+  // A dead node does not respond even when its cables are plugged in.
   await lab.heal('n2');
   expect(await reaches('n1', lab.address('n2', 'bmc'))).toBe(false);
   await lab.cutLinks('n2');
@@ -137,12 +137,12 @@ test.skipIf(missing)('cut cables stay cut over a boot until they are plugged in 
   await lab.heal('n1');
 });
 
-test.skipIf(missing)('faults at the switch hit what they name and nothing else', async () => {
+test.skipIf(missing)('faults at the switch affect only the specified traffic', async () => {
   const got = `${lab.shared}/got`;
   const listen = `import socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(("", 999)); log = open("${got}", "wb", 0)
 while (word := s.recv(9)) != b"end": log.write(word)`;
-  // How many of 200 datagrams arrive; the end is told by the network that has no faults.
+  // Counts how many of 200 datagrams arrive. The end marker is sent over the network that has no faults.
   const flow = async (from: string, to: string): Promise<number> => {
     const heard = lab.exec(to, ['python3', '-c', listen]);
     await until('the listener', () =>
@@ -177,16 +177,16 @@ time.sleep(0.05); s.sendto(b"end", ("${lab.address(to, 'bmc')}", 999))`;
 });
 
 test.skipIf(missing)(
-  'an interface that is down, without address or without route is so for its host alone',
+  'an interface that is down, or lacks its address or route, affects only its own host',
   async () => {
     const there = lab.address('n2', 'lan0');
-    const told = async (from: string, address: string): Promise<string> =>
+    const connectError = async (from: string, address: string): Promise<string> =>
       (await lab.exec(from, ['timeout', '1', 'bash', '-c', `</dev/tcp/${address}/1`])).stderr;
     const shown = async (command: string): Promise<string> =>
       (await lab.exec('n1', ['sh', '-c', `ip ${command} show dev eth0`])).stdout;
     for (const state of ['down', 'no-address', 'no-route'] as const) {
       await lab.setInterface('n1', 'lan0', state);
-      expect(await told('n1', there), state).toContain('Network is unreachable');
+      expect(await connectError('n1', there), state).toContain('Network is unreachable');
       expect((await shown('link')).includes('state UP'), state).toBe(state !== 'down');
       expect((await shown('addr')).includes(lab.address('n1', 'lan0')), state).toBe(state !== 'no-address');
       expect(await reaches('n1', lab.address('n2', 'lan1'))).toBe(true);
@@ -223,7 +223,7 @@ print(got)`;
   const send = `import socket
 s = socket.create_connection(("${address}", 998)); s.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 200_000)
 s.sendall(b"x" * 100_000); s.close()`;
-  // How much of 100 000 bytes arrives, which a kernel would hand over in far longer packets than a wire takes.
+  // Counts how much of 100,000 bytes arrives. A kernel would pass them in packets far longer than the MTU.
   const stream = async (): Promise<number> => {
     await rm(ready, { force: true });
     const heard = lab.exec('n2', ['python3', '-c', listen]);

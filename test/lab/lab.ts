@@ -1,9 +1,10 @@
 /**
- * Two to five hosts with BMCs on one machine: namespaces as hosts, bridges as switches, ipmi_sim as BMCs. A node's "operating
- * system" is the script given to `install`, run by pid 1 of the node's pid namespace, or a real systemd (systemd-hosts.ts);
- * killing that pid 1 is the power going.
- * Needs root and Debian's openipmi, ipmitool, iproute2, nftables. Several labs may exist at once. Whatever happens to the process that made a lab,
- * its guard takes the lab down.
+ * Two to five hosts with BMCs on one machine. Namespaces are the hosts, bridges the switches, and ipmi_sim the BMCs. A node's
+ * operating system is either the script given to `install`, run by PID 1 of its namespace, or a real systemd
+ * (systemd-hosts.ts). Killing that PID 1 simulates a power loss.
+ *
+ * Requires root and Debian's openipmi, ipmitool, iproute2 and nftables. Several labs can exist concurrently. A guard process
+ * removes the lab even if its creator dies.
  */
 
 import { spawn } from 'node:child_process';
@@ -45,12 +46,12 @@ export interface PowerEvent {
 
 export interface Lab {
   readonly folder: string;
-  /** The same folder for all nodes and for the test: shared storage. */
+  /** Shared storage: a directory that all nodes and the test can access. */
   readonly shared: string;
   readonly nodes: readonly string[];
   address(node: string, network: NetworkName): string;
   bmcAddress(node: string): string;
-  /** A folder that survives the node's power cuts (its disk). */
+  /** The node's disk: a directory that survives its power cuts. */
   disk(node: string): string;
   /** The node's file with the boot id: another value after every boot. */
   bootIdFile(node: string): string;
@@ -64,52 +65,49 @@ export interface Lab {
   output(node: string): Promise<string>;
   /** Powers the node on and resolves when its pid 1 runs. */
   boot(node: string): Promise<void>;
-  /** How long the node takes from power to its script, in seconds; `never`: it stays at its firmware. Default 0. */
+  /** The seconds from power-on until the node's script starts. With `never`, it does not boot. Default 0. */
   setBootDelay(node: string, seconds: number | 'never'): Promise<void>;
-  /** Everything the node runs dies at once and it answers nothing; its BMC still says on. Resolves with the time, ms. */
+  /** Crashes the node, while its BMC still reports on. Resolves with the time in ms. */
   kill(node: string): Promise<number>;
   /** As `kill`, with the power off. */
   powerOff(node: string): Promise<number>;
-  /** Pulls cables at the switch: all heartbeat links, or only one, and the way to the BMCs if asked for. Resolves with the time, ms. */
+  /** Unplugs all heartbeat links or only one, and optionally the BMC network. Resolves with the time in ms. */
   cutLinks(node: string, options?: { readonly bmc?: boolean; readonly only?: NetworkName }): Promise<number>;
-  /**
-   * From now on exactly these faults at the switch, all at one instant; none with an empty list. Cables stay plugged in.
-   * Resolves with the time, ms.
-   */
+  /** Atomically replaces the faults at the switch. Cables stay plugged in. Resolves with the time in ms. */
   setFaults(faults: readonly Fault[]): Promise<number>;
   /** Plugs all cables of the node in again. */
   heal(node: string): Promise<void>;
   /**
-   * The node's interface goes down, loses its address or its route, or is well again; its cable stays in. A boot makes it well:
-   * a host that is to start with a fault gets it from its script (`ip link set eth0 down`).
+   * Sets the state of the node's interface without unplugging it. A boot resets the state, so a host that must start with a
+   * fault sets it in its script (`ip link set eth0 down`).
    */
   setInterface(node: string, network: NetworkName, state: InterfaceState): Promise<void>;
   /** Runs a command on the node; rejects when the node is down. */
   exec(node: string, command: readonly string[], options?: RunOptions): Promise<RunResult>;
   /** Whether the node's pid 1 runs. */
   alive(node: string): Promise<boolean>;
-  /** What the node's BMC says, asked by ipmitool with the right password. */
+  /** The power state that the node's BMC reports to ipmitool. */
   power(node: string): Promise<'on' | 'off'>;
-  /** What the node's BMC was told to do with the power, oldest first (`set power 0`), and when, ms. */
+  /** The power commands that the node's BMC has received (`set power 0`), oldest first, with times in ms. */
   orders(node: string): Promise<readonly { readonly at: number; readonly order: string }[]>;
   /** From now on the node's BMC accepts this password and no other. */
   setPassword(node: string, password: string): Promise<void>;
-  /** A stuck BMC acknowledges orders and does nothing. */
+  /** A stuck BMC acknowledges commands and does nothing. */
   setStuck(node: string, stuck: boolean): Promise<void>;
   /** `always`: the BMC reports off and discards commands. `early`: it reports off from the command on; see `setSlow`. */
   setFalseOff(node: string, when: 'always' | 'early' | 'never'): Promise<void>;
   /**
-   * `silent`: what is sent to the BMC gets lost at the switch. `refusing`: nothing listens on its port any more. Both lose
-   * their sessions, none loses the node's power.
+   * `silent` drops the BMC's traffic at the switch, and `refusing` closes its port. In both cases the BMC loses its sessions,
+   * but the node keeps its power.
    */
   setReach(node: string, reach: 'well' | 'silent' | 'refusing'): Promise<void>;
-  /** In seconds: how long the BMC takes to acknowledge an order, and how much later the power goes. Default: not at all. */
+  /** The seconds until the BMC acknowledges a command, and from then until the power goes off. Default 0. */
   setSlow(node: string, slow: { readonly order?: number; readonly off?: number }): Promise<void>;
-  /** What really became of the node, oldest first. */
+  /** The node's actual power events, oldest first. */
   powerLog(node: string): Promise<readonly PowerEvent[]>;
   /** Adds a safety check that `destroy` runs if the test file has missed a deadline. */
   audit(check: Audit): void;
-  /** Takes everything down and removes the folder. */
+  /** Stops everything and removes the directory. */
   destroy(): Promise<void>;
 }
 
@@ -131,7 +129,7 @@ export interface LabOptions {
   readonly smallBmc?: SmallBmcChoice;
 }
 
-/** Builds the network and the BMCs; no node is on yet. Rejects with what the system said, leaving nothing behind. */
+/** Builds the network and the BMCs, without powering on any node. Cleans up on failure. */
 export async function createLab({
   nodes = ['n1', 'n2'],
   password = 's3cret',
@@ -307,7 +305,7 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
   };
 }
 
-/** Undefined: the file goes. */
+/** Removes the file if `text` is undefined. */
 async function setFile(path: string, text: string | undefined): Promise<void> {
   if (text === undefined) await rm(path, { force: true });
   else await writeFile(path, text);

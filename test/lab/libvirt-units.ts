@@ -1,16 +1,16 @@
 /**
- * libvirt as systemd runs it on a host of systemd-hosts.ts, installed from Debian's packages: with the units that stand between
- * a guest and its host's shutdown.
+ * Installs Debian's libvirt packages on the hosts from systemd-hosts.ts, including the units that handle guests when a host
+ * shuts down.
  */
 import { cp } from 'node:fs/promises';
 import { cached } from '#test/vm/image/cache.ts';
 import { must } from './run.ts';
 import type { SystemdHosts } from './systemd-hosts.ts';
 
-/** The units, and machined, which keeps each guest in a scope. This machine has libvirt's programs alone. */
+/** The units, and machined, which keeps each guest in a scope. This machine has only libvirt's programs. */
 const PACKAGES = ['libvirt-daemon-system', 'systemd-container'];
 
-/** Resolves with a folder of them; rejects where apt-get has none. */
+/** Resolves with a directory that contains the packages. Rejects if apt-get cannot download them. */
 export function obtainLibvirtUnits(): Promise<string> {
   return cached('libvirt-units', PACKAGES, async (folder) => {
     await must(['apt-get', 'download', ...PACKAGES], { cwd: folder, timeout: 120_000 });
@@ -18,15 +18,15 @@ export function obtainLibvirtUnits(): Promise<string> {
 }
 
 /**
- * libvirt puts guests into scopes where cgroup2 has a controller. Where the machine keeps them on cgroup v1, a file that names
- * one will do.
+ * libvirt puts guests into scopes only if cgroup2 has a controller. On a machine that uses cgroup v1, a file that names a
+ * controller is sufficient.
  */
 const CONTROLLERS = '/sys/fs/cgroup/cgroup.controllers';
 const DROP_IN = `[Service]
 ExecStartPre=/bin/sh -c 'grep -q . ${CONTROLLERS} || { echo cpu >/run/controllers; mount --bind /run/controllers ${CONTROLLERS}; }'
 `;
 
-/** On all hosts, with the settings of `installLibvirt`, which was there before their boot, and with Picket's hook. */
+/** Installs the units and Picket's hook on all hosts, with the settings that `installLibvirt` wrote before the boot. */
 export async function installLibvirtUnits(
   { lab, shell, write }: SystemdHosts,
   packages: string,
@@ -43,7 +43,7 @@ export async function installLibvirtUnits(
          mkdir /etc/systemd/system/libvirtd.service.d`,
       );
       await write(node, '/etc/systemd/system/libvirtd.service.d/lab.conf', DROP_IN);
-      // What Debian enables, and the socket for migrations.
+      // These are the units that Debian enables, plus the socket for migrations.
       await shell(
         node,
         `systemctl enable libvirtd libvirt-guests libvirtd-tcp.socket

@@ -1,4 +1,4 @@
-/** The lab's hosts with libvirt, driven by plain virsh: what the tests of guests rely on is true. */
+/** Verifies the libvirt behavior that the guest tests rely on, using plain virsh. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type GuestWatch, watchGuests } from './guest-watch.ts';
@@ -32,7 +32,7 @@ afterAll(async () => {
   await watch?.stop();
   const images = `${lab?.shared}/`;
   await lab?.destroy();
-  // Its own devices are gone, and nobody else's.
+  // The lab has removed its own loop devices.
   if (missing === undefined) expect((await run(['losetup', '--all'])).stdout).not.toContain(images);
 });
 
@@ -49,7 +49,7 @@ const migrate = (to: string, ...more: readonly string[]): readonly string[] => [
 const words = async (): Promise<readonly string[]> => (await guest.console()).map(({ word }) => word);
 
 test.skipIf(missing)(
-  'a guest starts, counts, obeys its power button, and goes on from its disk',
+  'a guest starts, counts, obeys its power button, and continues its count from disk',
   async () => {
     await ok('n1', 'start', guest.name);
     const reached = await guest.ticks();
@@ -68,7 +68,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)(
-  'it moves live, taking what it has in memory with it; bandwidth decides how long',
+  'a guest migrates live with its memory, at a speed that the bandwidth limit determines',
   async () => {
     await ok('n1', 'start', guest.name);
     await guest.ticks();
@@ -95,7 +95,7 @@ test.skipIf(missing)(
   },
 );
 
-test.skipIf(missing)('two copies are noticed: by the disk, and by who asks both hosts', async () => {
+test.skipIf(missing)('two copies are detected both through the disk and by the watch', async () => {
   await ok('n1', 'start', guest.name);
   await guest.ticks();
   expect(watch.doubles).toEqual([]);
@@ -107,7 +107,7 @@ test.skipIf(missing)('two copies are noticed: by the disk, and by who asks both 
 });
 
 test.skipIf(missing)(
-  'a host has a libvirt of its own, which loses its guests with the power and keeps what it knows',
+  'each host has its own libvirt, which loses its guests in a power cut but keeps their definitions',
   async () => {
     await ok('n2', 'start', guest.name);
     await guest.ticks();
@@ -125,20 +125,23 @@ test.skipIf(missing)(
   },
 );
 
-test.skipIf(missing)('a libvirtd that dies leaves its guests; one that hangs answers nobody', async () => {
-  await ok('n1', 'start', guest.name);
-  await hosts.signalLibvirtd('n1', 'KILL');
-  await guest.ticks();
-  expect((await hosts.virsh('n1', 'list')).code).toBe(1);
-  await hosts.startLibvirtd('n1');
-  expect(await ok('n1', 'domstate', guest.name)).toBe('running');
-  await hosts.signalLibvirtd('n1', 'STOP');
-  const asked = hosts.virsh('n1', 'domstate', guest.name);
-  await guest.ticks();
-  await hosts.signalLibvirtd('n1', 'CONT');
-  expect((await asked).stdout.trim()).toBe('running');
-  await hosts.signalGuest('n1', guest.name, 'KILL');
-  await until('its end', async () =>
-    (await ok('n1', 'domstate', guest.name)) === 'shut off' ? true : undefined,
-  );
-});
+test.skipIf(missing)(
+  'guests survive the death of libvirtd, and a hung libvirtd does not respond',
+  async () => {
+    await ok('n1', 'start', guest.name);
+    await hosts.signalLibvirtd('n1', 'KILL');
+    await guest.ticks();
+    expect((await hosts.virsh('n1', 'list')).code).toBe(1);
+    await hosts.startLibvirtd('n1');
+    expect(await ok('n1', 'domstate', guest.name)).toBe('running');
+    await hosts.signalLibvirtd('n1', 'STOP');
+    const asked = hosts.virsh('n1', 'domstate', guest.name);
+    await guest.ticks();
+    await hosts.signalLibvirtd('n1', 'CONT');
+    expect((await asked).stdout.trim()).toBe('running');
+    await hosts.signalGuest('n1', guest.name, 'KILL');
+    await until('its end', async () =>
+      (await ok('n1', 'domstate', guest.name)) === 'shut off' ? true : undefined,
+    );
+  },
+);

@@ -1,7 +1,7 @@
 /**
- * A libvirt of its own on every host of a lab, and guests on disks that all hosts reach: what virtualization hosts with a SAN
- * are. Each host has one loop device per disk, over one file, so QEMU's lock of the image can't hide a guest that runs twice.
- * Needs, besides the lab's, Debian's libvirt-daemon, libvirt-daemon-driver-qemu, libvirt-clients, qemu-system-x86, binutils.
+ * A separate libvirt on every lab host, and guests on disks that all hosts can reach, as with a SAN. Each host has its own loop
+ * device for each image, so QEMU's image lock cannot hide a guest that runs twice. Additionally requires Debian's
+ * libvirt-daemon, libvirt-daemon-driver-qemu, libvirt-clients, qemu-system-x86 and binutils.
  */
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import {
@@ -16,31 +16,31 @@ import { type Lab, labMissing } from './lab.ts';
 import { must, type RunResult, run } from './run.ts';
 import { until } from './until.ts';
 
-/** As cluster.xml and `virsh migrate` name the libvirt of that address. */
+/** The libvirt URI for this address, as used in cluster.xml and by `virsh migrate`. */
 export const libvirtUri = (address: string): string => `qemu+tcp://${address}/system`;
 
 export interface Guest {
   readonly name: string;
   /** Its definition, for all hosts. */
   readonly xmlFile: string;
-  /** What it has said, on whatever host, oldest first. */
+  /** Its console output from all hosts, oldest first. */
   console(): Promise<readonly ConsoleLine[]>;
   /** Resolves with the count of a tick that began after the call. */
   ticks(within?: number): Promise<number>;
-  /** Has that host's libvirt know it, without starting it. */
+  /** Defines the guest on the host without starting it. */
   define(node: string): Promise<void>;
 }
 
 export interface LibvirtHosts {
-  /** A new guest with a disk of its own; no libvirt knows it yet. The hosts may be on or off. */
+  /** Creates a guest with its own disk, without defining it in any libvirt. The hosts may be on or off. */
   addGuest(name: string, options?: GuestOptions): Promise<Guest>;
-  /** Resolves when the node's libvirt answers. */
+  /** Resolves when the node's libvirt responds. */
   ready(node: string): Promise<void>;
   /** virsh on that node. */
-  virsh(node: string, ...words: readonly string[]): Promise<RunResult>;
+  virsh(node: string, ...args: readonly string[]): Promise<RunResult>;
   /** A signal to that node's libvirtd; its guests stay. */
   signalLibvirtd(node: string, signal: 'KILL' | 'TERM' | 'STOP' | 'CONT'): Promise<void>;
-  /** Starts it if it isn't there; resolves when it answers. */
+  /** Starts libvirtd unless it is running, and resolves when it responds. */
   startLibvirtd(node: string): Promise<void>;
   /** A signal to the guest's QEMU on that node. Rejects when there is none. */
   signalGuest(node: string, guest: string, signal: 'KILL' | 'STOP' | 'CONT'): Promise<void>;
@@ -73,8 +73,8 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
     const { code, stdout, stderr } = await lab.exec(node, command);
     if (code !== 0) throw new Error(`${node}: ${command.join(' ')}: exit code ${code}\n${stdout}${stderr}`);
   };
-  const virsh = (node: string, ...words: readonly string[]): Promise<RunResult> =>
-    lab.exec(node, ['env', 'LC_ALL=C', 'virsh', '--quiet', ...words], { timeout: 60_000 });
+  const virsh = (node: string, ...args: readonly string[]): Promise<RunResult> =>
+    lab.exec(node, ['env', 'LC_ALL=C', 'virsh', '--quiet', ...args], { timeout: 60_000 });
   return {
     async addGuest(name, options = {}) {
       const image = `${lab.shared}/${name}.raw`;
@@ -123,13 +123,13 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
 
 const home = (lab: Lab, node: string): string => `${lab.folder}/nodes/${node}/libvirt`;
 
-/** A device over the image, called like `path`. The lab's guard takes it away in the end. */
+/** Attaches a loop device to the image, available as `path`. The lab's guard detaches it at the end. */
 async function attach(image: string, path: string): Promise<void> {
   const device = await must(['losetup', '--find', '--show', '--direct-io=on', image]);
   await symlink(device.trim(), path);
 }
 
-/** Without passwords and access rights: nobody else is on these networks. Peers that fall silent are given up after 8 s. */
+/** Authentication is disabled because the lab's networks are private. Silent peers time out after 8 s. */
 const daemonSettings = (
   index: number,
 ): string => `host_uuid = "7c0ffee0-0000-4000-8000-00000000000${index + 1}"

@@ -12,12 +12,12 @@ export function nodeAddress(network: NetworkName, index: number): string {
   return `10.77.${NETWORKS.indexOf(network)}.${index + 1}`;
 }
 
-/** Address of the BMC of node number `index` (0 ..); it lives at the switch and answers while its node is dead. */
+/** The address of the BMC of node number `index` (0 ..). It is at the switch, so it responds while its node is dead. */
 export function bmcAddress(index: number): string {
   return `10.77.2.${index + 101}`;
 }
 
-/** What can be wrong with a host's interface while its cable is in: what `ip` does to it by hand, or a network service. */
+/** Faults of a plugged-in interface, as caused by `ip` or by a network service. */
 export type InterfaceState = 'well' | 'down' | 'no-address' | 'no-route';
 
 /** For `ip -batch` in the node's namespace. */
@@ -31,10 +31,10 @@ function interfaceLines(index: number, name: NetworkName, state: InterfaceState)
   return [`addr replace ${address}/24 dev ${eth}`, `link set ${eth} up`, `route replace ${route}`];
 }
 
-/** What the system of node number `index` does with its interfaces when it boots, for `ip -batch`. */
+/** The `ip -batch` lines that configure the interfaces of node number `index` at boot. */
 export function bootLines(index: number): readonly string[] {
   return NETWORKS.flatMap((name, eth) => [
-    // Those that services had put there died with the system that ran before.
+    // Service addresses do not survive a reboot.
     `addr flush dev eth${eth} scope global`,
     ...interfaceLines(index, name, 'well'),
   ]);
@@ -53,7 +53,7 @@ export async function setInterface(
   await must(['ip', '-n', place.prefix + place.node, '-batch', '-'], { input: `${lines.join('\n')}\n` });
 }
 
-/** Makes the namespaces `<prefix>sw` and `<prefix><node>`. Needs root. Rejects with what `ip` said. */
+/** Creates the namespaces `<prefix>sw` and `<prefix><node>`. Requires root. Rejects with the output of `ip`. */
 export async function buildNetwork(prefix: string, nodes: readonly string[]): Promise<void> {
   const sw = `${prefix}sw`;
   const ip = (namespace: string, lines: readonly string[]): Promise<string> =>
@@ -77,7 +77,7 @@ export async function buildNetwork(prefix: string, nodes: readonly string[]): Pr
   for (const [index, node] of nodes.entries()) {
     await ip(prefix + node, [
       'link set lo up',
-      // Packets leave as they go over a wire, not as the large ones that a kernel makes of many: the switch sees their length.
+      // Segmentation offload is disabled so that the switch sees the packet lengths of a real wire.
       ...NETWORKS.map((_, eth) => `link set eth${eth} gso_max_segs 1`),
       ...bootLines(index),
     ]);

@@ -1,10 +1,10 @@
-/** Picket's packages for hosts of the lab, made from the checkout as it is now: not compressed, as they are installed at once. */
+/** Builds Picket's packages from the current checkout. They are uncompressed because they are installed immediately. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { BUILDERS } from '../../tools/package/builders.ts';
 import { layOutTree } from '../../tools/package/tree.ts';
 import { PICKET_HOME, ROOT } from './install.ts';
 
-/** Resolves with a package in `folder` for each version that a kind is wanted in, in the order of `BUILDERS`. */
+/** Builds each requested kind and version in `folder`, and resolves with the paths in the order of `BUILDERS`. */
 export async function buildPackages(
   folder: string,
   wanted: Readonly<Partial<Record<'.deb' | '.rpm' | '.tar.gz', readonly string[]>>>,

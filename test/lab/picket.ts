@@ -1,4 +1,4 @@
-/** How Picket is put on the hosts of a lab: the cluster's key, its cluster.xml with the lab's addresses and BMCs, the daemon. */
+/** Sets up Picket on lab hosts: the cluster key, a cluster.xml with the lab's addresses and BMCs, and the daemon. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clusterXml, type GeneratedMethod, type Timing } from '#src/apps/cli/demo/cluster-xml.ts';
@@ -10,9 +10,9 @@ import { PICKET_HOME } from './install.ts';
 import type { Lab } from './lab.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');
-/** Of the node, as `Lab.inside` takes it. */
+/** The path on the node, for `Lab.inside`. */
 export const SOCKET = '/run/picket/control.sock';
-/** Of the BMCs. */
+/** The BMC password. */
 export const PASSWORD = 's3cret';
 
 export interface LabCluster {
@@ -21,17 +21,17 @@ export interface LabCluster {
   readonly timing: Timing;
   /** The element <rm>. */
   readonly rm: string;
-  /** What the file says in place of the right password, by node. */
+  /** Wrong passwords to write instead of the correct one, by node. */
   readonly passwords?: Readonly<Record<string, string>>;
   /** Attributes of every fence device besides those that reach the BMC. */
   readonly fence?: Readonly<Record<string, string>>;
-  /** In place of one method with the node's BMC, which is what every node has by default. */
+  /** Replaces the default of one method that uses the node's BMC. */
   readonly methods?: (node: string) => readonly GeneratedMethod[];
   /** The element <fence_daemon>. */
   readonly fenceDaemon?: string;
   /** Timeout of <watchdog>; the daemons need `--watchdog`. */
   readonly watchdogMs?: number;
-  /** As the nodes see it; without it, the one that `writeKey` wrote. */
+  /** The path on the nodes. The default is the key that `writeKey` wrote. */
   readonly keyFile?: string;
 }
 
@@ -49,13 +49,13 @@ export function bmcFence(
     password: PASSWORD,
     lanplus: '1',
     cipher: '3',
-    // What the built-in one does by itself.
+    // This matches the default of the built-in agent.
     ...(agent === 'fence_ipmi' ? {} : { power_wait: '0' }),
     ...more,
   };
 }
 
-/** Once for a lab, before its first cluster.xml. */
+/** Call this once per lab, before writing the first cluster.xml. */
 export async function writeKey(lab: Lab): Promise<void> {
   await writeFile(keyFile(lab), generateKey(createRandom()), { mode: 0o600 });
 }
@@ -96,7 +96,7 @@ export function picketd(lab: Lab, node: string, home = PICKET_HOME, config = clu
 }
 
 /**
- * Starts the command again whenever it ends, as systemd does with Restart=always, unless /run/held is there. Its process id is in
+ * Restarts the command whenever it exits, like Restart=always in systemd, unless /run/held exists. Its PID is in
  * /run/picketd.pid.
  */
 export function supervised(command: string): string {
@@ -111,15 +111,15 @@ done
 `;
 }
 
-/** What the nodes printed last, for a failure's message. */
+/** The end of each node's output, for failure messages. */
 export async function lastOutput(lab: Lab, each = 8_000): Promise<string> {
   const said = lab.nodes.map(async (node) => `--- ${node}\n${(await lab.output(node)).slice(-each)}`);
   return (await Promise.all(said)).join('\n');
 }
 
-/** What the node's firmware says of the machine; empty unless a test writes it. */
+/** The node's DMI data, which is empty unless a test writes it. */
 export const dmiDirectory = (lab: Lab, node: string): string => `${lab.disk(node)}/dmi`;
 
 const keyFile = (lab: Lab): string => `${lab.shared}/authkey`;
-/** For all nodes. */
+/** The file that all nodes share. */
 export const clusterFile = (lab: Lab): string => `${lab.shared}/cluster.xml`;

@@ -1,4 +1,4 @@
-/** What the lab can do to a fence device, driven by plain agents: the tests of fencing rely on it. */
+/** Verifies the fence device faults that the fencing tests rely on, using plain agents. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createLab, type Lab, labMissing } from './lab.ts';
 import { bmcFence } from './picket.ts';
@@ -31,7 +31,7 @@ const outlet = async (index: number, action: string): Promise<number> =>
   (await call({ ...strips[index]?.fence, plug: 'n2' }, action)).code;
 const log = async (): Promise<readonly string[]> => (await lab.powerLog('n2')).map(({ what }) => what);
 
-test.skipIf(missing)('a BMC that is silent or refuses comes back as it was', async () => {
+test.skipIf(missing)('a silent or refusing BMC recovers with its previous state', async () => {
   for (const reach of ['silent', 'refusing'] as const) {
     await lab.setReach('n2', reach);
     expect((await bmc('status')).stderr).toContain('timed out');
@@ -43,7 +43,7 @@ test.skipIf(missing)('a BMC that is silent or refuses comes back as it was', asy
 
 test.skipIf(missing)('a slow BMC acknowledges late, or turns off late', async () => {
   await lab.setSlow('n2', { off: 1 });
-  // The agent asks until it reads off.
+  // The agent polls until it reads off.
   const order = bmc('off');
   expect((await order).code).toBe(0);
   const told = (await lab.orders('n2')).at(-1);

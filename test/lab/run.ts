@@ -1,8 +1,8 @@
-/** Runs a command to its end, bounded, for tests and benchmarks. */
+/** Runs a command to completion with a timeout, for tests and benchmarks. */
 import { spawn } from 'node:child_process';
 
 export interface RunResult {
-  /** 128 + n after signal n is not used here: a signalled command has code -1. */
+  /** -1 if a signal killed the command. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -39,7 +39,7 @@ export function run(command: readonly string[], options: RunOptions = {}): Promi
     child.stderr.on('data', (data: Buffer) => {
       stderr += data.toString();
     });
-    child.stdin.on('error', () => {}); // it may end without reading
+    child.stdin.on('error', () => {}); // The command may exit without reading its input.
     child.stdin.end(options.input ?? '');
     child.on('error', (error) => {
       clearTimeout(timer);

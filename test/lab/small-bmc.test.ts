@@ -1,8 +1,8 @@
-/** The small BMC in place of ipmi_sim: it switches a node of the lab, and resets one that no longer feeds its watchdog. */
+/** The small BMC controls the power of a lab node, and resets a node that stops feeding its watchdog. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createLab } from './lab.ts';
 
-test('a node is reset by the watchdog that it has fed, and switched off by its neighbour', {
+test('a node is reset by its watchdog, and powered off by its peer', {
   timeout: 90_000,
 }, async () => {
   const lab = await createLab({ smallBmc: { watchdogMs: 500 } });

@@ -1,9 +1,9 @@
-/** Root of one host may log in to the others, as an administrator has set it up: a key for root, and the hosts' own keys known. */
+/** Sets up SSH access for root between the hosts, with a key for root and known host keys. */
 import { mkdir } from 'node:fs/promises';
 import { must } from './run.ts';
 import type { SystemdHosts } from './systemd-hosts.ts';
 
-/** On hosts that run. Needs openssh-server and openssh-client. */
+/** The hosts must be running. Requires openssh-server and openssh-client. */
 export async function openSsh({ lab, shell }: SystemdHosts): Promise<void> {
   const folder = `${lab.folder}/keys`;
   await mkdir(folder);

@@ -1,6 +1,6 @@
 /**
- * Power strips of a lab, as a second path to a node's power: each node has one supply at every strip, and is off when
- * all of them are. `fence_strip` beside this file is their agent.
+ * Switched power strips, as a second way to power off a node. Each node has one supply on every strip, and is off when all of
+ * them are. Their agent is `fence_strip` in this directory.
  */
 import { spawn } from 'node:child_process';
 import { openSync } from 'node:fs';
@@ -12,17 +12,17 @@ import { until } from './until.ts';
 const PORT = 161;
 
 export interface Strip {
-  /** Attributes of its <fencedevice>; the outlet of a node is called as the node. */
+  /** The attributes of its <fencedevice>. Each outlet is named after its node. */
   readonly fence: Readonly<Record<string, string>>;
-  /** The orders it was given, oldest first: `n2 off`; the time in ms. */
+  /** The commands that it has received (`n2 off`), oldest first, with times in ms. */
   orders(): Promise<readonly { readonly at: number; readonly order: string }[]>;
   /** A welded outlet acknowledges "off" and stays on. */
   setWelded(node: string, welded: boolean): Promise<void>;
 }
 
-/** Puts strip number `index` (0 ..) into the lab, with all its outlets on. Gone with the lab. */
+/** Adds strip number `index` (0 ..) with all its outlets on. It is removed with the lab. */
 export async function addStrip(lab: Lab, index: number): Promise<Strip> {
-  // Where the lab's guard finds what it has to end.
+  // The lab's guard searches this directory for processes to kill.
   const folder = `${lab.folder}/bmc/strip${index}`;
   const sw = `${(await readFile(`${lab.folder}/prefix`, 'utf8')).trim()}sw`;
   const address = `10.77.2.${index + 201}`;

@@ -164,10 +164,10 @@ test.skipIf(missing)(
   async () => {
     await hosts.shell('n2', 'picket freeze shop; systemctl stop --no-block picket');
     const { waits } = await hosts.statusWhen('n2', 'the wait', ({ waits }) =>
-      waits.some(({ what }) => what.includes('is to leave')),
+      waits.some(({ what }) => what.includes('cannot leave the cluster')),
     );
     expect(waits[0]).toMatchObject({
-      what: `this node is to leave, but ${SHOP} has to stay: frozen`,
+      what: `this node cannot leave the cluster because ${SHOP} cannot be moved: frozen`,
       steps: [{ command: ['picket', 'thaw', SHOP] }],
     });
     await until('the words of systemctl status', async () =>

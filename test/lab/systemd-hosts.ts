@@ -1,5 +1,6 @@
 /**
- * Hosts of the lab with a real systemd as process 1, up in two seconds, on which Picket's .deb is installed. What they do with their power (systemctl reboot, poweroff) happens to them. Needs, besides the lab's, Debian's systemd.
+ * Lab hosts that boot a real systemd in two seconds and have Picket's .deb installed. `systemctl reboot` and `poweroff` work as
+ * on a real host. Additionally requires Debian's systemd.
  */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -17,26 +18,26 @@ export interface SystemdHosts {
   /** Runs shell lines on that host; rejects with all output unless the exit code is 0. Standard output, trimmed. */
   shell(node: string, lines: string, options?: RunOptions): Promise<string>;
   /** Runs dpkg on that host. All output, trimmed. */
-  dpkg(node: string, words: string): Promise<string>;
+  dpkg(node: string, args: string): Promise<string>;
   /** Writes a file on that host's disk. */
   write(node: string, path: string, text: string, mode?: number): Promise<void>;
-  /** Properties of a unit, as systemd has them. */
+  /** Properties of a unit, as systemd reports them. */
   unit(
     node: string,
     name: string,
     ...properties: readonly string[]
   ): Promise<Readonly<Record<string, string>>>;
   status(node: string): Promise<StatusDocument>;
-  /** Resolves with the first status of that node that fits. */
+  /** Resolves with the node's first matching status. */
   statusWhen(
     node: string,
     what: string,
     fits: (status: StatusDocument) => boolean,
     deadline?: number,
   ): Promise<StatusDocument>;
-  /** Resolves when systemd has started everything that a boot starts. */
+  /** Resolves when systemd has finished booting. */
   booted(node: string): Promise<void>;
-  /** What the consoles and journals said last, for a failure's message. */
+  /** The end of each console and journal, for failure messages. */
   lastOutput(): Promise<string>;
 }
 
@@ -50,7 +51,7 @@ export async function systemdMissing(): Promise<string | undefined> {
   return (await cgroupMount()) === undefined ? 'needs cgroup2' : undefined;
 }
 
-/** The shell lines of the first block below a heading of a page of docs. */
+/** The shell lines of the first code block below a heading in the documentation. */
 export async function commandsOf(page: string, heading: string): Promise<string> {
   const text = await readFile(`${ROOT}/docs/${page}`, 'utf8');
   const [, block] = text.split(`\n## ${heading}\n`)[1]?.split('```') ?? [];
@@ -58,7 +59,7 @@ export async function commandsOf(page: string, heading: string): Promise<string>
   return block;
 }
 
-/** Hosts that have booted, without Picket. `prepare` has the lab before. */
+/** Boots hosts without Picket. `prepare` runs before the boot. */
 export async function bootSystemd(
   nodes: readonly string[],
   prepare?: (lab: Lab) => Promise<void>,
@@ -87,7 +88,7 @@ export async function bootSystemd(
   }
 }
 
-/** Two hosts that run and have Picket, which is not started yet. `prepare` has the lab before they boot. */
+/** Boots two hosts with Picket installed but not started. `prepare` runs before the boot. */
 export async function createSystemdHosts(
   prepare?: (lab: Lab) => Promise<void>,
   nodes: readonly string[] = ['n1', 'n2'],
@@ -103,7 +104,7 @@ export async function createSystemdHosts(
   }
 }
 
-/** Gives all hosts this cluster.xml and one key, and starts Picket as docs/install.md says. Resolves when all are members. */
+/** Writes cluster.xml and a key on all hosts, and starts Picket as in docs/install.md. Resolves when all are members. */
 export async function startPicket(hosts: SystemdHosts, cluster: LabCluster): Promise<void> {
   const { lab } = hosts;
   await writeKey(lab);
@@ -129,9 +130,9 @@ function hostsOf(lab: Lab): SystemdHosts {
       if (code !== 0) throw new Error(`${node}: ${lines}: exit code ${code}\n${stdout}${stderr}`);
       return stdout.trim();
     },
-    dpkg: (node, words) =>
-      // Over this machine a host has its own list of packages, as that below changes whenever somebody installs something here.
-      // Nothing has to reach the disk, which is thrown away.
+    dpkg: (node, args) =>
+      // A host has its own package database, because this machine's database changes with every installation.
+      // Syncing is unnecessary because the disk is discarded.
       hosts.shell(
         node,
         `own=
@@ -139,7 +140,7 @@ function hostsOf(lab: Lab): SystemdHosts {
            own='--admindir=${DPKG} --force-depends'
            mkdir -p ${DPKG}/info ${DPKG}/updates ${DPKG}/triggers; touch ${DPKG}/status
          fi
-         dpkg $own --force-unsafe-io ${words} 2>&1`,
+         dpkg $own --force-unsafe-io ${args} 2>&1`,
         { timeout: 120_000 },
       ),
     async write(node, path, text, mode = 0o644) {
@@ -168,21 +169,21 @@ function hostsOf(lab: Lab): SystemdHosts {
       await until(
         `boot of ${node} to its end`,
         async () => {
-          const said = await lab.exec(node, ['systemctl', 'is-system-running']).catch(() => undefined);
-          return /running|degraded/.test(said?.stdout ?? '') ? true : undefined;
+          const result = await lab.exec(node, ['systemctl', 'is-system-running']).catch(() => undefined);
+          return /running|degraded/.test(result?.stdout ?? '') ? true : undefined;
         },
         60_000,
         () => hosts.lastOutput(),
       );
     },
     async lastOutput() {
-      const said = lab.nodes.map(async (node) => {
+      const result = lab.nodes.map(async (node) => {
         const console = await readFile(`${lab.folder}/nodes/${node}/init.log`, 'utf8').catch(() => '');
-        const words = ['journalctl', '--no-pager', '-o', 'short-precise', '-n', '80'];
-        const journal = await lab.exec(node, words).catch(() => undefined);
+        const args = ['journalctl', '--no-pager', '-o', 'short-precise', '-n', '80'];
+        const journal = await lab.exec(node, args).catch(() => undefined);
         return `--- ${node}\n${console.slice(-4_000)}\n${journal?.stdout ?? 'it is down'}`;
       });
-      return (await Promise.all(said)).join('\n');
+      return (await Promise.all(result)).join('\n');
     },
   };
   return hosts;

@@ -1,6 +1,6 @@
 /**
- * What the libvirts of a lab need to reach each other as those of real hosts do: an sshd with keys for root, and certificates
- * for TLS. Nothing of it touches the machine's own /root. Needs, besides the lab's, openssh-server, openssh-client and openssl.
+ * Sets up SSH with keys for root, and TLS certificates, so that the lab's libvirts connect as on real hosts. The machine's own
+ * /root is not touched. Additionally requires openssh-server, openssh-client and openssl.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import type { Lab } from './lab.ts';
@@ -10,7 +10,7 @@ import { must } from './run.ts';
 /** For `migration_uri`: where each node has its certificates. */
 export const TLS_URI = 'qemu+tls://%s/system?pkipath=/run/pki';
 
-/** What a node's root has for ssh: nothing, the hosts' keys, or also its own accepted on the other hosts. */
+/** Root's SSH setup: nothing, known host keys, or also an authorized key on the other hosts. */
 export type Trust = 'nobody' | 'hosts' | 'all';
 
 export interface Transports {

@@ -2,8 +2,8 @@
 import { missedDeadline } from '#test/deadline.ts';
 
 /**
- * Resolves with the first value that is not undefined; rejects after `deadline` ms, naming what was awaited. Looks every `pause`
- * ms, and less often when a look takes long: one that starts programs would keep a processor busy, which others need.
+ * Resolves with the first value that is not undefined, or rejects after `deadline` ms. Polls every `pause` ms, and less often
+ * when a check is slow, because a check that starts programs would otherwise occupy a CPU.
  */
 export async function until<T>(
   what: string,

@@ -1,9 +1,9 @@
-/** One virsh that stays, fed by its standard input: a call takes a third of a millisecond instead of twenty. */
+/** A persistent virsh that reads commands from standard input. A call takes 0.3 ms instead of 20 ms. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Lab } from './lab.ts';
 
 export interface VirshShell {
-  /** Resolves with what the command printed. Rejects when the shell has ended (its host has), or on no answer within `deadline` ms. */
+  /** Resolves with the command's output. Rejects if the shell has exited with its host, or after `deadline` ms. */
   ask(command: string, deadline?: number): Promise<string>;
   close(): void;
 }
@@ -68,7 +68,7 @@ function talk(child: ChildProcessWithoutNullStreams, node: string): VirshShell {
   };
 }
 
-/** It repeats what it is fed, after its prompt, which may have come with the answer before. */
+/** virsh echoes its input after the prompt, which may have arrived with the previous response. */
 function withoutEcho(text: string, command: string): string {
   const lines = text.split('\n').filter((line) => !line.startsWith('virsh # ') && line !== command);
   return lines.join('\n').trim();

@@ -1,10 +1,10 @@
-/** The devices beneath the laboratory's DRBD: whether they can be written, whether their I/O waits, who has them open. */
+/** The backing devices of the lab's DRBD: whether they are writable, suspended or open. */
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** Why I/O can't be made to wait on this machine; undefined if it can. */
+/** The reason why I/O cannot be suspended on this machine, if any. */
 export function freezeMissing(): string | undefined {
   const groups = orNothing(() => readFileSync('/proc/mounts', 'utf8'), '').split('\n');
   const [, unified = ''] = groups.find((line) => line.includes(' cgroup2 '))?.split(' ') ?? [];
@@ -14,15 +14,15 @@ export function freezeMissing(): string | undefined {
 }
 
 export interface Devices {
-  /** Orders to one device are carried out in their order. */
+  /** Commands for one device are executed in order. */
   writable(device: string, yes: boolean): Promise<void>;
   /** `holders`: processes that have it open. */
   freeze(device: string, yes: boolean, holders: readonly number[]): Promise<void>;
-  /** Resolves when all of them can be written and their I/O goes on. */
+  /** Resolves when all devices are writable and their I/O has resumed. */
   close(): Promise<void>;
 }
 
-/** What it does ends with this process, however that ends. */
+/** All changes are undone when this process exits, for whatever reason. */
 export function openDevices(): Devices {
   const child = spawn(join(import.meta.dirname, 'devices.pl'), {
     detached: true,
@@ -43,7 +43,7 @@ export function openDevices(): Devices {
       waiting.push((answer) =>
         answer === '' ? resolve() : reject(new Error(`${words.join(' ')}: ${answer}`)),
       );
-      // Hosts may still be dying when it is over.
+      // Hosts may still be dying after the close.
       if (ended || closed) waiting.pop()?.(closed ? '' : 'devices.pl has ended');
       else child.stdin.write(`${words.join(' ')}\n`);
     });
@@ -58,7 +58,7 @@ export function openDevices(): Devices {
   };
 }
 
-/** Processes below that one, itself included, that have the device open. Ids are those of this machine. */
+/** The processes in this subtree that have the device open, as PIDs of this machine. */
 export function holdersBelow(pid: number, device: string): readonly number[] {
   const list = (path: string): readonly string[] => orNothing(() => readdirSync(path), []);
   const children = list(`/proc/${pid}/task`)
@@ -72,10 +72,10 @@ export function holdersBelow(pid: number, device: string): readonly number[] {
   return holds ? [pid, ...children] : children;
 }
 
-/** Processes come and go while they are looked at. */
-function orNothing<T>(look: () => T, nothing: T): T {
+/** Processes may exit while they are being inspected. */
+function orNothing<T>(read: () => T, nothing: T): T {
   try {
-    return look();
+    return read();
   } catch {
     return nothing;
   }

@@ -1,11 +1,11 @@
-/** What drbdsetup and drbdadm of DRBD 8.4 print about a resource (drbd-utils 9.22, user/v84). Pure. */
+/** The output of drbdsetup and drbdadm for a DRBD 8.4 resource (drbd-utils 9.22, user/v84). */
 import type { Side } from './resource.ts';
 
-/** A resource as one host has it, with what its drbd.conf says. */
+/** A resource on one host, with its settings from drbd.conf. */
 export interface Shown {
   readonly name: string;
   readonly minor: number;
-  /** Of this host. */
+  /** The device on this host. */
   readonly device: string;
   readonly side: Side;
   readonly hosts: readonly { readonly node: string; readonly address: string; readonly device: string }[];
@@ -18,7 +18,7 @@ function suspension({ suspended }: Side): string {
   return reasons.length === 0 ? 'no' : reasons.join(',');
 }
 
-/** A connection that was given up is not told at all. */
+/** An abandoned connection is omitted from the output. */
 export function statusText(all: readonly Shown[]): string {
   const blocks = all.map(({ name, side }) => {
     const { role, disk, link, peerRole, peerDisk, resync } = side;
@@ -66,7 +66,7 @@ export function eventObjects(all: readonly Shown[]): ReadonlyMap<string, Readonl
   return new Map(objects.map(([key, fields]) => [key, new Map(Object.entries(fields))]));
 }
 
-/** `drbdsetup show`: what is not the default. */
+/** `drbdsetup show`, which omits default values. */
 export function showText(all: readonly Shown[]): string {
   return all
     .map(({ name, minor, device, side, hosts }) => {

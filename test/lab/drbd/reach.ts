@@ -1,4 +1,4 @@
-/** Whether a host reaches its peer on the replication network, by `ping` on that host, which also tells when the host dies. */
+/** Runs `ping` on a host to detect whether it reaches its peer on the replication network, and when the host dies. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Lab } from '../lab.ts';
@@ -6,8 +6,8 @@ import type { Lab } from '../lab.ts';
 const INTERVAL_MS = 200;
 
 /**
- * Resolves with the process id of the host's pid 1. `heard`: called for each question, with the time for which the peer has been
- * silent, ms; 0: it has answered. `died`: the host, with all that ran on it.
+ * Resolves with the PID of the host's init process. `heard` is called for each ping with the peer's silence in ms, which is 0
+ * if the peer replied. `died` is called when the host dies.
  */
 export async function watchReach(
   lab: Lab,
@@ -21,7 +21,7 @@ export async function watchReach(
   const child = spawn('nsenter', ['-t', String(host), '--mount', '--net', '--pid', '--', ...ping], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  // Counted by ping, not by a clock: one that had no processor for a while finds the answers waiting.
+  // ping does the counting instead of a clock, because a process that was starved of CPU finds the replies waiting.
   let missed = 0;
   createInterface(child.stdout).on('line', (line) => {
     const answered = line.includes('bytes from');

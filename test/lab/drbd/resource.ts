@@ -1,11 +1,11 @@
 /**
- * One DRBD resource between two hosts, by the rules of the kernel's DRBD 8.4 (drbd_state.c, drbd_nl.c) with `fencing
- * resource-and-stonith`: who may be Primary, when I/O is frozen and the handler called, which side is brought up to date. Data is
- * not copied: the devices of both hosts lie over one file.
+ * One DRBD resource between two hosts, following the kernel's DRBD 8.4 (drbd_state.c, drbd_nl.c) with `fencing
+ * resource-and-stonith`. It determines which side may be Primary, when I/O is suspended and the handler is called, and which
+ * side is resynced. No data is copied, because the devices of both hosts use the same file.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Disk states in the kernel's order: it asks whether one is better than another. */
+/** Disk states in the kernel's order, which it uses to compare them. */
 const DISKS = ['Diskless', 'Inconsistent', 'Outdated', 'DUnknown', 'Consistent', 'UpToDate'] as const;
 export type Disk = (typeof DISKS)[number];
 export type Role = 'Primary' | 'Secondary';
@@ -21,19 +21,19 @@ export const REFUSALS = {
 } as const;
 export type Refusal = keyof typeof REFUSALS;
 
-/** DRBD's `ping-timeout`: how long a peer may take to answer when somebody wants to be Primary. */
+/** DRBD's `ping-timeout`: how long a peer may take to respond during a promotion. */
 const PING_TIMEOUT_MS = 500;
 const MOST_TRIES = 4;
 /** The real handshake takes milliseconds. This one is long enough for a daemon to read its state. */
 const HANDSHAKE_MS = 500;
 
-/** What a resource needs of the hosts that it is on. */
+/** The operations that a resource needs from its hosts. */
 export interface Surroundings {
   /** Whether the two hosts reach each other on the replication network. */
   reachable(): boolean;
   /** Whether any process of that host has the device open. */
   isOpen(node: string): Promise<boolean>;
-  /** Makes the device as a resource of that state has it. */
+  /** Applies the resource's state to the device. */
   apply(node: string, device: { readonly writable: boolean; readonly frozen: boolean }): Promise<void>;
   /** Runs the handler on that host; resolves with its exit code. */
   callHandler(node: string, handler: string): Promise<number>;
@@ -43,7 +43,7 @@ export interface Surroundings {
   resyncTime(): number;
 }
 
-/** What a host has of the resource. */
+/** The state of the resource on one host. */
 export interface Side {
   readonly node: string;
   readonly up: boolean;
@@ -65,44 +65,44 @@ interface Draft {
   link: Side['link'];
   readonly suspended: Set<Suspension>;
   allowTwoPrimaries: boolean;
-  /** What the peer was when it died, until this side notices. */
+  /** The peer's state when it died, kept until this side detects the loss. */
   last: { readonly role: Role; readonly disk: Disk } | undefined;
   /** State of the peer's disk while there is no connection. */
   remembered: Disk;
   discardMine: boolean;
-  /** Grows with each connection and each death: the answer of a handler counts only if there was neither since its call. */
+  /** Increases with each connection and each crash. A handler's result is ignored if this has changed since the call. */
   era: number;
-  /** A new generation begins as soon as I/O goes on. */
+  /** A new generation begins as soon as I/O resumes. */
   diverges: boolean;
-  /** What stands in the metadata: current generation, the one that the peer has had last, older ones. */
+  /** The metadata: the current generation, the peer's last one, and older ones. */
   current: number;
   bitmap: number | undefined;
   history: readonly number[];
   /** It was Primary when its host died. */
   crashed: boolean;
-  /** Commands of an administrator on this host wait for each other. */
+  /** Administrative commands on this host are serialized. */
   admin: Promise<unknown>;
 }
 
 export interface Resource {
   readonly name: string;
   side(node: string): Side;
-  /** Undefined, or why not. */
+  /** Resolves with the refusal, if any. */
   primary(node: string, force?: boolean): Promise<Refusal | undefined>;
   secondary(node: string): Promise<Refusal | undefined>;
-  /** Attaches and connects what is not; allows one Primary. False: both are Primary. */
+  /** Attaches and connects as needed, and allows only one Primary. Returns false if both sides are Primary. */
   adjust(node: string): Promise<boolean>;
   down(node: string): Promise<Refusal | undefined>;
   connect(node: string, discardMine?: boolean): Promise<void>;
   disconnect(node: string): Promise<Refusal | undefined>;
-  /** False: both are Primary, so that can't be forbidden. */
+  /** Returns false if two Primaries cannot be forbidden because both sides are Primary. */
   allowTwoPrimaries(node: string, allow: boolean): Promise<boolean>;
   resumeIo(node: string): Promise<void>;
-  /** The host died with all that the kernel knew. */
+  /** The host has died and lost its kernel state. */
   die(node: string): void;
-  /** That host hears nothing more of its peer. */
+  /** The host has lost contact with its peer. */
   lose(node: string): void;
-  /** Connects if everything is there for it. */
+  /** Connects the sides if possible. */
   meet(): void;
   failDisk(node: string): void;
   /** From now on each side has data that the other lacks. */
@@ -129,7 +129,7 @@ export function createResource(
   const peerRole = (side: Draft): Side['peerRole'] =>
     side.link === 'Connected' ? (side.last ?? peerOf(side)).role : 'Unknown';
 
-  /** Brings the devices in line, and tells who follows the events. */
+  /** Updates the devices and notifies the event listeners. */
   async function settle(): Promise<void> {
     surroundings.changed();
     await Promise.all(
@@ -169,7 +169,7 @@ export function createResource(
     }
     const { era } = side;
     const code = await surroundings.callHandler(side.node, 'fence-peer');
-    // 3, 5 and 6 are for handlers that Picket is not.
+    // Picket's handler never exits with 3, 5 or 6.
     if (side.era === era && (code === 4 || code === 7)) {
       side.remembered = 'Outdated';
       if (side.diverges) beginGeneration(side);
@@ -180,7 +180,7 @@ export function createResource(
     return worse(side.remembered, 'DUnknown');
   }
 
-  /** The connection is over. All that a side knows of the peer's disk from then on is whether it was worse than its own. */
+  /** Drops the connection. The side only remembers whether the peer's disk was worse than its own. */
   function unlink(side: Draft, link: 'StandAlone' | 'Connecting'): void {
     const disk = peerDisk(side);
     side.remembered = disk === 'Inconsistent' || disk === 'Outdated' ? disk : 'DUnknown';
@@ -205,7 +205,7 @@ export function createResource(
   function meet(hasCompared = false): void {
     const [a, b] = sides;
     if (!surroundings.reachable() || !a.up || !b.up) return;
-    // The new connection tells a side that the old one is dead.
+    // The new connection shows a side that the old one is dead.
     for (const side of sides) if (peerOf(side).link === 'Connecting') lose(side);
     if (a.link !== 'Connecting' || b.link !== 'Connecting') return;
     const source = newer(a, b);
@@ -270,7 +270,7 @@ export function createResource(
       side.disk = side.remembered === 'DUnknown' ? 'Consistent' : 'UpToDate';
   }
 
-  /** The kernel knows nothing more of the resource; what stands in the metadata stays. */
+  /** Discards the kernel state of the resource, but keeps its metadata. */
   function detach(side: Draft): void {
     side.up = false;
     side.role = 'Secondary';
@@ -280,7 +280,7 @@ export function createResource(
     side.suspended.clear();
   }
 
-  /** Disconnects. Where one side is Primary, the other one's data is old from now on, and both know that. */
+  /** Disconnects. If one side is Primary, both sides record that the Secondary's data is outdated. */
   function part(side: Draft): Refusal | undefined {
     const peer = peerOf(side);
     if (side.last !== undefined) lose(side);
@@ -300,7 +300,7 @@ export function createResource(
     return undefined;
   }
 
-  /** One after the other on each host, as the kernel has it: also behind a `primary` that waits for its handler. */
+  /** Serializes commands on each host as the kernel does, even behind a `primary` that waits for its handler. */
   function administer<T>(node: string, work: (side: Draft) => Promise<T>): Promise<T> {
     const side = draft(node);
     const done = side.admin.then(() => work(side));
@@ -312,7 +312,7 @@ export function createResource(
     if (side.link === 'Connected' && !surroundings.reachable()) {
       await pause(PING_TIMEOUT_MS);
       if (!surroundings.reachable()) {
-        // As measured: the request that finds the peer dead fails, whatever the handler says. The next one succeeds.
+        // As measured, the request that detects the dead peer fails regardless of the handler. The next one succeeds.
         lose(side);
         await outdatePeer(side);
         return '-7';
@@ -329,7 +329,7 @@ export function createResource(
       } else if (refusal === '-7') {
         if (!(await outdatePeer(side)) && force) side.remembered = 'Outdated';
       } else if (refusal === '-1' && tries < MOST_TRIES) {
-        // The peer may be found dead any moment; tried once more.
+        // The peer may be detected as dead at any moment, so this is tried once more.
         tries = MOST_TRIES - 1;
         await pause(PING_TIMEOUT_MS);
       } else return refusal;
@@ -353,7 +353,7 @@ export function createResource(
   function allow(side: Draft, yes: boolean): boolean {
     if (!yes && side.role === 'Primary' && peerRole(side) === 'Primary') return false;
     side.allowTwoPrimaries = yes;
-    // A connected peer is told.
+    // The setting propagates to a connected peer.
     if (side.link === 'Connected') peerOf(side).allowTwoPrimaries = yes;
     return true;
   }

@@ -1,4 +1,4 @@
-/** drbdadm and drbdsetup of DRBD 8.4: their words, texts and exit codes over the resources of one host. */
+/** drbdadm and drbdsetup from DRBD 8.4, with their arguments, messages and exit codes. */
 import { configXml, connectionState, type Shown, showText, statusText } from './forms.ts';
 import { REFUSALS, type Refusal, type Resource } from './resource.ts';
 
@@ -8,7 +8,7 @@ export interface Answer {
   readonly errors?: string;
 }
 
-/** The resources as one host has them. */
+/** The resources on one host. */
 export interface ToolHost {
   readonly node: string;
   resource(name: string): Resource | undefined;
@@ -58,8 +58,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
 };
 
-/** They do without the kernel's module, and print one line for each resource. */
-const TELLS: Readonly<Record<string, (shown: Shown) => string>> = {
+/** Commands that work without the kernel module, and print one line for each resource. */
+const QUERIES: Readonly<Record<string, (shown: Shown) => string>> = {
   'sh-resources': ({ name }) => name,
   'sh-minor': ({ minor }) => String(minor),
   'sh-dev': ({ minor }) => `/dev/drbd${minor}`,
@@ -73,21 +73,21 @@ function changed(refusal: Refusal | undefined): Answer {
   return refusal === undefined ? { code: 0 } : { code: refusal === '-2' ? 17 : 11, errors: refused(refusal) };
 }
 
-/** Options may stand anywhere, as getopt has it. */
-function sorted(words: readonly string[]): {
+/** Options may appear anywhere, as with getopt. */
+function sorted(argv: readonly string[]): {
   readonly names: readonly string[];
   readonly options: readonly string[];
 } {
   return {
-    names: words.filter((word) => !word.startsWith('-')),
-    options: words.filter((word) => word.startsWith('-')),
+    names: argv.filter((word) => !word.startsWith('-')),
+    options: argv.filter((word) => word.startsWith('-')),
   };
 }
 
-export async function drbdadm(words: readonly string[], host: ToolHost): Promise<Answer> {
-  const { names, options } = sorted(words);
+export async function drbdadm(argv: readonly string[], host: ToolHost): Promise<Answer> {
+  const { names, options } = sorted(argv);
   const [command = '', ...wanted] = names;
-  const tell = TELLS[command];
+  const tell = QUERIES[command];
   const act = COMMANDS[command];
   if (tell === undefined && act === undefined && command !== 'dump-xml')
     return { code: 1, errors: `drbdadm: Unknown command '${command}'` };
@@ -113,9 +113,9 @@ export async function drbdadm(words: readonly string[], host: ToolHost): Promise
   return { code: 0 };
 }
 
-/** All but `events2`, which goes on. */
-export function drbdsetup(words: readonly string[], host: ToolHost): Answer {
-  const { names, options } = sorted(words);
+/** Handles every command except `events2`, which keeps running. */
+export function drbdsetup(argv: readonly string[], host: ToolHost): Answer {
+  const { names, options } = sorted(argv);
   const [command = '', wanted = 'all'] = names;
   const print = { status: statusText, show: showText }[command];
   const strange = options.find((option) => !/^--(verbose|statistics|color|show-defaults)/.test(option));

@@ -1,16 +1,15 @@
-/** The guest of the libvirt tests (tick.S): its boot sector, its domain and what it says. */
+/** The guest for the libvirt tests (tick.S): its boot sector, domain XML and console output. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { must } from '../run.ts';
 
-/** Of one guest's disk, bytes. */
 const DISK_BYTES = 1 << 20;
 const SECTOR = 512;
 
 export interface GuestOptions {
-  /** Memory that a migration has to carry, MiB; a bandwidth then says how long it takes. Default 0. */
+  /** The memory that a migration must transfer, in MiB. With a bandwidth limit, it sets the duration. Default 0. */
   readonly fill?: number;
-  /** It doesn't hear the ACPI power button. */
+  /** The guest ignores the ACPI power button. */
   readonly deaf?: boolean;
   /** Memory besides `fill`, MiB; it needs 4. */
   readonly memory?: number;
@@ -24,7 +23,7 @@ export interface GuestFiles {
   readonly isFile?: boolean;
 }
 
-/** Assembles the boot sector in `folder` and resolves with its path. Rejects with what `as` or `ld` said. */
+/** Assembles the boot sector in `folder` and resolves with its path. Rejects with the output of `as` or `ld`. */
 export async function assembleGuest(folder: string): Promise<string> {
   const [object, sector] = [`${folder}/tick.o`, `${folder}/tick.bin`];
   await must(['as', '--32', join(import.meta.dirname, 'tick.S'), '-o', object]);
@@ -42,7 +41,7 @@ export function guestDisk(bootSector: Buffer, { fill = 0, deaf = false }: GuestO
   return disk;
 }
 
-/** libvirt's name for it is the same on every host, so that a definition that travels is taken for the same guest. */
+/** The UUID is the same on every host, so that libvirt treats a copied definition as the same guest. */
 export function guestUuid(name: string): string {
   const hex = createHash('sha256').update(name).digest('hex');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
@@ -85,9 +84,8 @@ export interface ConsoleLine {
 }
 
 /**
- * All whole lines of a console, oldest first. A line that two hosts wrote parts of (the guest moved in the middle of it) is
- * left out, unless it tells of a double: that word counts wherever it stands. So does a boot behind a line that a loss of
- * power has cut short.
+ * All complete console lines, oldest first. A line that was split by a migration is omitted, unless it reports a second copy.
+ * A boot message is also recognized after a line that a power loss has truncated.
  */
 export function readConsole(text: string): readonly ConsoleLine[] {
   return text.split('\n').flatMap((line): readonly ConsoleLine[] => {

@@ -1,16 +1,16 @@
-/** What the small BMC switches: a variable, or the script that ipmi_sim would call. */
+/** The chassis that the small BMC controls: a variable, or the script that ipmi_sim would call. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 export interface Chassis {
   isOn(): Promise<boolean>;
-  /** In the words of the script: `power 0`, `power 1`, `reset 1`. */
+  /** Takes the script's commands: `power 0`, `power 1` or `reset 1`. */
   set(order: string): Promise<void>;
 }
 
 export interface PlayedChassis extends Chassis {
   on: boolean;
-  /** It takes orders and does nothing. */
+  /** A stuck chassis accepts commands and does nothing. */
   stuck: boolean;
   readonly orders: string[];
 }

@@ -1,4 +1,4 @@
-/** The commands that the small BMC knows. Each gives the completion code and the data of its response. */
+/** The commands that the small BMC supports. Each returns a completion code and the response data. */
 import type { Chassis } from './chassis.ts';
 import type { Access, Session, Sessions } from './sessions.ts';
 import type { WatchdogTimer } from './watchdog.ts';
@@ -21,13 +21,13 @@ const [USER, OPERATOR, ADMINISTRATOR] = [2, 3, 4];
 const CHANNEL = 1;
 const CONTROLS = [['power 0'], ['power 1'], ['power 0', 'power 1'], ['reset 1']];
 
-/** Channel 1 speaks IPMI 2.0 only, to users with names. */
+/** Channel 1 supports only IPMI 2.0 and named users. */
 export function capabilities(data: Buffer, { kg }: Access): Reply {
   const aboutV20 = ((data[0] ?? 0) & 0x80) !== 0;
   return [0, CHANNEL, aboutV20 ? 0x80 : 0, kg === undefined ? 0x04 : 0x24, aboutV20 ? 0x02 : 0, 0, 0, 0, 0];
 }
 
-/** Carries out Chassis Control. The watchdog stops with the power, and at a reset. */
+/** Executes Chassis Control. A power-off or a reset stops the watchdog. */
 export async function control(
   { chassis, watchdog }: Pick<Parts, 'chassis' | 'watchdog'>,
   what: number,
@@ -109,7 +109,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   '10 0x11': [USER, readInventory],
 };
 
-/** Name of the command in a request, as COMMANDS has it. */
+/** The key in COMMANDS for a request. */
 export function commandOf(request: Buffer): string {
   return nameOf(request.readUInt8(1) >> 2, request.readUInt8(5));
 }

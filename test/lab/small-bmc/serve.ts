@@ -1,6 +1,6 @@
 /**
- * A small BMC for what ipmi_sim lacks: cipher suite 17, a watchdog that counts, few sessions. As a real one it does one
- * thing at a time, and says nothing in a session that it does not know. small-bmc.test.ts checks it with ipmitool.
+ * A small BMC with features that ipmi_sim lacks: cipher suite 17, a working watchdog, and a session limit. Like a real BMC, it
+ * handles one request at a time and ignores unknown sessions. small-bmc.test.ts verifies it with ipmitool.
  */
 import { createSocket } from 'node:dgram';
 import type { Chassis } from './chassis.ts';
@@ -16,9 +16,9 @@ export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Acc
   readonly port?: number;
   /** The host's /dev/watchdog, a plain file. */
   readonly watchdogFile?: string;
-  /** Timeout with which a feeding arms the watchdog, as a file can't be told one. Default a minute. */
+  /** The timeout with which a write arms the watchdog, because a plain file has no ioctl to set it. Default one minute. */
   readonly watchdogMs?: number;
-  /** Unix socket on which a machine of QEMU reaches it as its own BMC. */
+  /** The Unix socket through which a QEMU machine uses this as its own BMC. */
   readonly hostSocket?: string;
 }
 
@@ -47,7 +47,7 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
   const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
   let work: Promise<unknown> = Promise.resolve();
   let open = true;
-  /** A datagram that is cut short makes its task fail, and is dropped by that. */
+  /** A truncated datagram makes its task fail, which drops it. */
   const inTurn = (task: () => Promise<unknown>): void => {
     work = work.then(task).catch((error: unknown) => process.stderr.write(`small BMC: ${String(error)}\n`));
   };

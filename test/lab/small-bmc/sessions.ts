@@ -15,7 +15,7 @@ export interface Access {
   readonly users: readonly User[];
   readonly suites: readonly (3 | 17)[];
   readonly kg: Buffer | undefined;
-  /** Sessions at a time, with those that are being opened. */
+  /** The maximum number of sessions, including those that are being opened. */
   readonly slots: number;
   readonly guid: Buffer;
 }
@@ -137,7 +137,7 @@ export function createSessions(access: Access) {
         Buffer.concat([Buffer.of(request[0] ?? 0, status, highest, 0), consoleId, ...rest]),
       );
     },
-    /** The message in a datagram of a session; undefined for one that is not signed rightly, or was heard before. */
+    /** The message in a session datagram; undefined if its signature is wrong or it is a replay. */
     unseal(packet: Buffer): { session: Session; message: Buffer } | undefined {
       const session = find(packet.subarray(6, 10));
       if (session?.keys === undefined) return undefined;

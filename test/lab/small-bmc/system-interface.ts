@@ -1,11 +1,11 @@
 /**
- * The small BMC's side towards its own host, where that is a machine of QEMU (`ipmi-bmc-extern`): the host's kernel talks to it
- * as to a chip on its board. A message is a number, the request or response, and a checksum; bytes that frame it are escaped.
+ * The small BMC's interface to a QEMU host (`ipmi-bmc-extern`), whose kernel uses it like an onboard chip. A message consists
+ * of a number, the request or response, and a checksum. Framing bytes are escaped.
  */
 import { createServer, type Server } from 'node:net';
 
 const END_OF_MESSAGE = 0xa0;
-/** Ends what QEMU says of itself, which needs no answer. */
+/** Terminates QEMU's own notifications, which need no response. */
 const END_OF_COMMAND = 0xa1;
 const ESCAPE = 0xaa;
 const ESCAPED = 0x10;

@@ -4,7 +4,7 @@ import { closeSync, openSync, readSync, watch } from 'node:fs';
 export interface WatchdogTimer {
   /** Data of Set Watchdog Timer. */
   set(data: Buffer): void;
-  /** Reset Watchdog Timer: starts it again from the top. False when it was never set. */
+  /** Reset Watchdog Timer, which restarts the countdown. Returns false if the timer was never set. */
   reset(): boolean;
   /** Data of the response to Get Watchdog Timer. */
   get(): readonly number[];
@@ -75,8 +75,8 @@ export function drive(timer: WatchdogTimer, timeoutMs: number, what: 'feed' | 's
 }
 
 /**
- * Lets a plain file stand for /dev/watchdog, as src/host/watchdog.ts does: each byte appended is a feeding, V stops the
- * timer. The file is emptied first. The returned function ends it.
+ * Uses a plain file as /dev/watchdog, as src/host/watchdog.ts does. Each appended byte feeds the timer, and V stops it. The
+ * file is emptied first. The returned function stops following it.
  */
 export function followDevice(path: string, written: (what: 'feed' | 'stop') => void): () => void {
   const fd = openSync(path, 'w+');
