@@ -25,3 +25,14 @@ export function mentions(message: string, name: string): boolean {
 export function by(who: string): string {
   return who === '' ? '' : ` by ${who}`;
 }
+
+const STATE_PHRASES: Readonly<Record<string, string>> = {
+  failed: 'has failed',
+  error: 'is in the error state',
+  checking: 'is being checked',
+};
+
+/** The state of a service as a predicate, such as `is started` or `has failed`. */
+export function inState(state: string): string {
+  return STATE_PHRASES[state] ?? `is ${state}`;
+}

@@ -364,7 +364,7 @@ function bitsOf(flags: readonly boolean[]): number {
 function whyDown(link: Link, half: boolean, deaf: boolean): string {
   if (half) return 'one-way link: the peer does not receive heartbeats from this node';
   if (deaf) return 'one-way link: this node does not receive heartbeats from the peer';
-  return link.heardAt === undefined ? 'never heard' : 'not heard';
+  return link.heardAt === undefined ? 'no heartbeat yet' : 'no heartbeat';
 }
 
 function newPeer(id: NodeId, linkCount: number): Peer {

@@ -2,6 +2,7 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/status.ts';
+import { inState } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { palette, print, width } from './terminal.ts';
@@ -27,8 +28,8 @@ export async function explainCommand(
 /** Formats the explanation without a trailing newline. */
 export function explanationText(explanation: Explanation, view: View): string {
   const { service, state, owner, why, waits, rules } = explanation;
-  const where = owner === null ? state : `${state} on ${owner}`;
-  const head = `${service} is ${where}${why === '' || why === where ? '' : `: ${oneLine(why)}`}`;
+  const where = `${inState(state)}${owner === null ? '' : ` on ${owner}`}`;
+  const head = `${service} ${where}${why === '' || `is ${why}` === where ? '' : `: ${oneLine(why)}`}`;
   return [
     view.palette.heading(head),
     ...rules.map((rule) => `  ${oneLine(rule)}`),

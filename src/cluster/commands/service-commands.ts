@@ -11,7 +11,7 @@ import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
-import { mentions } from '#src/conditions/words.ts';
+import { inState, mentions } from '#src/conditions/words.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
@@ -209,7 +209,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (verb === 'freeze') return result('SUCCESS', `${id} is frozen`, entry);
     if (verb === 'thaw') return result('SUCCESS', `${id} is thawed`, entry);
     if (needsCleanup(entry)) {
-      const why = advise`${id} is ${entry.state}: ${whyOf(id, entry, deps.nodes())}`;
+      const why = advise`${id} ${inState(entry.state)}: ${whyOf(id, entry, deps.nodes())}`;
       return { code: 'ABORT', ...messageOf(why), owner: nameOf(entry.owner) };
     }
     switch (event.type) {

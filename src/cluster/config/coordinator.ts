@@ -19,6 +19,7 @@ import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { inState } from '#src/conditions/words.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -292,7 +293,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       return `${service} may still be running and cannot be stopped: ${where}`;
     if (entry === undefined) return undefined;
     if (entry.state === 'failed' || entry.state === 'error')
-      return `${service} is ${entry.state}: ${entry.why}`;
+      return `${service} ${inState(entry.state)}: ${entry.why}`;
     if (deps.unmanaged(service))
       return `${service} is unmanaged (frozen or in maintenance) and will be updated afterward`;
     const away = mayRunOn(entry).find((node) => !members.includes(node));

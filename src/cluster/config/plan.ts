@@ -7,6 +7,7 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { disableWhenClean, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { inState } from '#src/conditions/words.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -92,5 +93,5 @@ function objection(
   }
   if (!needsCleanup(entry)) return undefined;
   const disable = disableWhenClean(service, entry, nodes);
-  return advise`${service} is ${entry.state} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then push again`;
+  return advise`${service} ${inState(entry.state)} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then push again`;
 }

@@ -16,6 +16,7 @@ import {
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
+import { inState } from '#src/conditions/words.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -93,7 +94,7 @@ export function ledgerEvents(
 const STANDING_TEXT: Readonly<Record<NodeRecord['standing'], string>> = {
   member: 'is a member',
   left: 'is offline',
-  held: 'is restarting its daemon',
+  held: 'is temporarily absent',
   lost: 'is lost',
   fenced: 'is confirmed off',
   never: 'has never joined',
@@ -172,7 +173,7 @@ function serviceEvents(
     ...(entry.owner === 0 ? {} : { node: nodeName(entry.owner) }),
     ...(failover === undefined ? {} : { failover }),
     ...(rgmanager === undefined ? {} : { data: { rgmanager } }),
-    message: entry.why === state ? `${service} is ${state}` : `${service} is ${state}: ${entry.why}`,
+    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${entry.why}`}`,
   });
   return events;
 }
@@ -181,8 +182,8 @@ function stateText(entry: ServiceEntry, nodeName: (id: NodeId) => string): strin
   const { owner, migration } = entry;
   const state = stateShown(entry);
   if (state === 'migrating' && migration !== undefined)
-    return `migrating from ${nodeName(owner)} to ${nodeName(migration.to)}`;
-  return owner === 0 ? state : `${state} on ${nodeName(owner)}`;
+    return `is migrating from ${nodeName(owner)} to ${nodeName(migration.to)}`;
+  return owner === 0 ? inState(state) : `${inState(state)} on ${nodeName(owner)}`;
 }
 
 function partsEvent(

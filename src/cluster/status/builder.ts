@@ -226,7 +226,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     const dead = input.unbound?.get(index) ?? input.deaf?.get(index);
     if (node.id === self)
       return { name: link, address, up: dead === undefined, silentFor: null, reason: dead ?? '' };
-    const { up = false, reason = 'never heard', half, deaf } = seen ?? {};
+    const { up = false, reason = 'no heartbeat yet', half, deaf } = seen ?? {};
     return {
       name: link,
       address,

@@ -6,6 +6,7 @@
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { inState } from '#src/conditions/words.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
@@ -27,9 +28,7 @@ export function failedServices(status: StatusDocument): readonly ServiceStatus[]
 
 /** `service:a has failed on n1`, for a service that needs an operator. */
 export function stuckText({ id, state, owner }: ServiceStatus): string {
-  const words =
-    state === 'failed' ? 'has failed' : state === 'error' ? 'is in the error state' : `is ${state}`;
-  return `${id} ${words}${owner === null ? '' : ` on ${owner}`}`;
+  return `${id} ${inState(state)}${owner === null ? '' : ` on ${owner}`}`;
 }
 
 export interface ServiceSummary {
