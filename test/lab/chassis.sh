@@ -1,9 +1,9 @@
 #!/bin/bash
-# What ipmi_sim calls for its chassis: chassis.sh LAB NODE [ADDRESS] get|set NAME VALUE ...
-# Files in LAB/nodes/NODE make it a worse BMC:
-#   stuck        acknowledges every order and does nothing
-#   order-delay  takes that many seconds for each order before it acknowledges it
-#   off-delay    acknowledges "off" at once; the power goes that many seconds later
+# The chassis script for ipmi_sim: chassis.sh LAB NODE [ADDRESS] get|set NAME VALUE ...
+# These files in LAB/nodes/NODE inject BMC faults:
+#   stuck        acknowledges every command and does nothing
+#   order-delay  waits that many seconds before acknowledging each command
+#   off-delay    acknowledges "off" immediately, and cuts the power that many seconds later
 #   false-off    "always": reports off and discards commands; "early": reports off from the power-off command on
 lab=$1 node=$2
 shift 2

@@ -1,4 +1,4 @@
-/** Loaded into a daemon before all else (NODE_OPTIONS): its wall clock is off by the ms that the file PICKET_TEST_CLOCK holds. */
+/** Preloaded into a daemon (NODE_OPTIONS) to offset its wall clock by the ms in the file PICKET_TEST_CLOCK. */
 import { readFileSync } from 'node:fs';
 
 const real = Date.now.bind(Date);

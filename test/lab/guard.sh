@@ -1,5 +1,5 @@
 #!/bin/bash
-# Takes the lab down when its owner closes standard input: on purpose, or by dying in any way. guard.sh LAB NODE ...
+# Removes the lab when its owner closes standard input, deliberately or by dying: guard.sh LAB NODE ...
 lab=$1
 shift
 trap '' INT TERM HUP

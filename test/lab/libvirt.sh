@@ -1,8 +1,8 @@
 #!/bin/bash
-# libvirt of one node, inside it: libvirt.sh LAB NODE mount|start
-#   mount  gives the node folders of its own where libvirt keeps what survives a power cut (LAB/nodes/NODE/libvirt), and
-#          its disks of the shared storage as /run/luns/NAME; hides /dev/kvm
-#   start  starts virtlogd and libvirtd as far as they don't run, and returns when libvirtd answers
+# Sets up libvirt inside one node: libvirt.sh LAB NODE mount|start
+#   mount  mounts the node's own directories for libvirt's persistent data (LAB/nodes/NODE/libvirt), and
+#          its shared disks as /run/luns/NAME; hides /dev/kvm
+#   start  starts virtlogd and libvirtd unless they are running, and returns when libvirtd responds
 lab=$1 node=$2
 dir=$lab/nodes/$node
 own() { mkdir -p "$dir/libvirt/$1" "$2" && mount --bind "$dir/libvirt/$1" "$2"; }
@@ -15,7 +15,7 @@ case $3 in
     mkdir -p /run/libvirt
     own luns /run/luns
     mount --bind "$lab/hosts" /etc/hosts
-    # libvirtd does not start without it, even where its settings name another. Debian's libvirt-daemon-system makes it.
+    # libvirtd requires this even if its settings name another one. Debian's libvirt-daemon-system normally creates it.
     for base in passwd group; do
       getent "$base" libvirt-qemu >/dev/null && continue
       { cat "/etc/$base"; echo "libvirt-qemu:x:64055:$([ $base = group ] || echo 64055::/nonexistent:/bin/false)"; } >"/run/$base"

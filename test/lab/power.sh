@@ -1,12 +1,12 @@
 #!/bin/bash
-# The mains and the chassis of one node: power.sh LAB NODE on|off|off-in|reset|crash|plug|get
+# Controls the power of one node: power.sh LAB NODE on|off|off-in|reset|crash|plug|get
 #   on     powers the node; it boots after LAB/nodes/NODE/boot-delay seconds ("never": it stays at its firmware)
-#   off    cables dead, then SIGKILL of the node's pid 1: nothing of it runs when this returns
-#   off-in returns at once and does it after that many seconds
-#   crash  as off, but the power stays on: what a kernel that died looks like to its BMC
+#   off    disconnects the cables and kills the node's pid 1; no process of the node runs when this returns
+#   off-in returns immediately, and powers off after that many seconds
+#   crash  like off, but the BMC still reports on, as after a kernel crash
 #   plug   the cables that are not cut work again, unless the node is dead
 #   get    prints 1 or 0
-# Prints the time of the failure (ms since 1970) for off and crash. LAB/nodes/NODE/power.log tells what really happened:
+# Prints the time of the failure (ms since 1970) for off and crash. LAB/nodes/NODE/power.log records the actual events:
 # `MS off` and `MS crash` when nothing of the node runs any more, `MS boot` when its pid 1 runs.
 set -u
 lab=$1 node=$2 do=$3

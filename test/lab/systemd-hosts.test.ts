@@ -1,4 +1,4 @@
-/** Picket on hosts with a real systemd, installed from its package: boot, shutdown, and what systemctl is told. */
+/** The Picket package on hosts with a real systemd: boot, shutdown and systemctl. */
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -14,7 +14,7 @@ const missing = await systemdMissing();
 const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: '5s', initdead: '20s' };
 const SHOP = 'service:shop';
 
-/** All in one service, so that the program at the end of the tree is what Picket stops first. */
+/** Everything is in one service, so Picket stops the program at the leaf of the tree first. */
 const RM = `<rm auto_failback="off">
   <failoverdomains><failoverdomain name="n1" ordered="1"><failoverdomainnode name="n1" priority="1"/></failoverdomain></failoverdomains>
   <service name="shop" domain="n1">
@@ -22,12 +22,12 @@ const RM = `<rm auto_failback="off">
   </service>
 </rm>`;
 
-/** What stands on a host beside Picket's service and has to outlast it: storage, and a guest as libvirt has systemd keep it. */
-const BESIDE = ['machine-qemu-1-web.scope', 'blk-availability.service', 'drbd.service', 'srv-net.mount'];
+/** Units that must stop after Picket's service: storage, and the scope in which libvirt runs a guest. */
+const UNDERLYING = ['machine-qemu-1-web.scope', 'blk-availability.service', 'drbd.service', 'srv-net.mount'];
 
-/** Takes its time to end, and then notes what of the host is still there. */
+/** Exits slowly, and then records which units are still active. */
 const app = (log: string): string => `#!/bin/sh
-trap 'sleep 1; for unit in db old ${BESIDE.join(' ')}; do echo "$unit $(systemctl is-active $unit)"; done >${log}; exit 0' TERM
+trap 'sleep 1; for unit in db old ${UNDERLYING.join(' ')}; do echo "$unit $(systemctl is-active $unit)"; done >${log}; exit 0' TERM
 while :; do sleep 0.1; done
 `;
 
@@ -46,7 +46,7 @@ beforeAll(async () => {
   for (const node of lab.nodes) {
     await hosts.write(node, '/root/app', app(log), 0o755);
     await hosts.write(node, '/etc/systemd/system/db.service', '[Service]\nExecStart=/bin/sleep infinity\n');
-    // As a script of the distribution: systemd runs what is behind it.
+    // Like a distribution's init script, this delegates to systemd.
     await hosts.write(node, '/etc/systemd/system/old.service', '[Service]\nExecStart=/bin/sleep infinity\n');
     await hosts.write(node, '/etc/init.d/old', '#!/bin/sh\nexec systemctl "$1" old.service\n', 0o755);
     await hosts.write(node, '/etc/systemd/system/virt-guest-shutdown.target', '[Unit]\nDescription=Guests\n');
@@ -56,7 +56,7 @@ beforeAll(async () => {
       '[Unit]\nDescription=Agents\n',
     );
     await hosts.write(node, '/etc/systemd/system/blk-availability.service', unit('/bin/true'));
-    // It waits for its peer without limit.
+    // This unit waits for its peer indefinitely.
     await hosts.write(
       node,
       '/etc/systemd/system/drbd.service',
@@ -74,7 +74,7 @@ const shopOn =
   ({ services }: Awaited<ReturnType<SystemdHosts['status']>>): boolean =>
     services.some(({ id, owner, state }) => id === SHOP && owner === node && state === 'started');
 
-test.skipIf(missing)('everything that a boot starts has started, and Picket with it', async () => {
+test.skipIf(missing)('all units start at boot, including Picket', async () => {
   expect(await hosts.shell('n1', 'systemctl --failed --no-legend; systemctl is-system-running')).toBe(
     'running',
   );
@@ -84,48 +84,47 @@ test.skipIf(missing)('everything that a boot starts has started, and Picket with
     expect(await hosts.shell('n1', `ls ${page}`)).toBe(page);
 });
 
-test.skipIf(missing)(
-  'the web page runs beside it, as a user with no other rights, and takes commands',
-  async () => {
-    const { ActiveState, MainPID } = await hosts.unit('n1', 'picket-web', 'ActiveState', 'MainPID');
-    expect(ActiveState).toBe('active');
-    expect(
-      await hosts.shell('n1', `grep CapEff /proc/${MainPID}/status; stat -c %U /proc/${MainPID}`),
-    ).toMatch(/^CapEff:\s0+\npicket-web$/);
-    const { url } = JSON.parse(await hosts.shell('n1', 'picket web --json')) as { url: string };
-    const page = new URL(url);
-    const order = `const post = (path, body, cookie = '') => fetch('${page.origin}' + path, { method: 'POST', body: JSON.stringify(body),
+test.skipIf(missing)('the web page runs as an unprivileged user, and accepts commands', async () => {
+  const { ActiveState, MainPID } = await hosts.unit('n1', 'picket-web', 'ActiveState', 'MainPID');
+  expect(ActiveState).toBe('active');
+  expect(await hosts.shell('n1', `grep CapEff /proc/${MainPID}/status; stat -c %U /proc/${MainPID}`)).toMatch(
+    /^CapEff:\s0+\npicket-web$/,
+  );
+  const { url } = JSON.parse(await hosts.shell('n1', 'picket web --json')) as { url: string };
+  const page = new URL(url);
+  const order = `const post = (path, body, cookie = '') => fetch('${page.origin}' + path, { method: 'POST', body: JSON.stringify(body),
     headers: { 'content-type': 'application/json', origin: '${page.origin}', cookie } });
     const session = await post('/session', { token: '${page.hash.slice(1)}' });
     const cookie = session.headers.getSetCookie()[0].split(';')[0];
     console.log((await post('/orders', { words: ['picket', 'freeze', 'shop'] }, cookie)).status);
     console.log((await post('/what-if', {}, cookie)).status);`;
-    // What would fail is played with what nobody else wants of the processors.
-    const patient = { timeout: 150_000 };
-    const said = await hosts.shell(
-      'n1',
-      `/usr/lib/picket/bin/node --input-type=module -e "${order}"`,
-      patient,
-    );
-    expect(said).toBe('200\n200');
-    await hosts.statusWhen('n2', 'shop frozen', ({ services }) => services[0]?.frozen === true);
-    await hosts.shell('n1', 'picket thaw shop');
-  },
-);
+  // The simulation runs at idle CPU priority, so it can be slow.
+  const patient = { timeout: 150_000 };
+  const output = await hosts.shell(
+    'n1',
+    `/usr/lib/picket/bin/node --input-type=module -e "${order}"`,
+    patient,
+  );
+  expect(output).toBe('200\n200');
+  await hosts.statusWhen('n2', 'shop frozen', ({ services }) => services[0]?.frozen === true);
+  await hosts.shell('n1', 'picket thaw shop');
+});
 
 test.skipIf(missing)(
-  'at a reboot nothing that Picket runs, or stands on, ends before Picket has moved it',
+  'at a reboot, no service or underlying unit stops before Picket has moved the service',
   async () => {
     const { lab } = hosts;
     // With the properties that libvirt gives to the scope of a guest.
     await hosts.shell(
       'n1',
       `mkdir -p /srv/net; mount -t tmpfs -o _netdev net /srv/net
-       systemd-run --quiet --scope --unit=${BESIDE[0]} -p After=libvirtd.service -p Before=virt-guest-shutdown.target \\
+       systemd-run --quiet --scope --unit=${UNDERLYING[0]} -p After=libvirtd.service -p Before=virt-guest-shutdown.target \\
          sleep infinity >/dev/null 2>&1 &`,
     );
     await until('the guest', async () =>
-      (await hosts.unit('n1', BESIDE[0] ?? '', 'ActiveState'))['ActiveState'] === 'active' ? true : undefined,
+      (await hosts.unit('n1', UNDERLYING[0] ?? '', 'ActiveState'))['ActiveState'] === 'active'
+        ? true
+        : undefined,
     );
     const boot = await hosts.shell('n1', 'cat /proc/sys/kernel/random/boot_id');
     await rm(peer);
@@ -137,9 +136,9 @@ test.skipIf(missing)(
     );
     expect(alone.fences).toEqual([]);
     expect((await readFile(log, 'utf8')).trim().split('\n')).toEqual(
-      ['db', 'old', ...BESIDE].map((name) => `${name} active`),
+      ['db', 'old', ...UNDERLYING].map((name) => `${name} active`),
     );
-    // DRBD waits for its peer meanwhile.
+    // DRBD is still waiting for its peer.
     await hosts.statusWhen('n2', 'n1 back', ({ view }) => view?.members.length === 2);
     expect(await hosts.unit('n1', 'drbd', 'ActiveState')).toEqual({ ActiveState: 'activating' });
     expect(await hosts.shell('n1', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(boot);
@@ -160,7 +159,7 @@ test.skipIf(missing)('a reload fails, with the reason, when the file is refused'
 });
 
 test.skipIf(missing)(
-  'a stop that is refused says what it waits for, and goes on when that is over',
+  'a blocked stop reports what it is waiting for, and continues when that is resolved',
   async () => {
     await hosts.shell('n2', 'picket freeze shop; systemctl stop --no-block picket');
     const { waits } = await hosts.statusWhen('n2', 'the wait', ({ waits }) =>
@@ -188,14 +187,14 @@ test.skipIf(missing)(
   },
 );
 
-test.skipIf(missing)('the witness, installed as its page says, starts and stays', async () => {
+test.skipIf(missing)('the witness starts and keeps running when installed as documented', async () => {
   await hosts.shell('n2', `cd ${hosts.lab.shared}; ${await commandsOf('witness.md', 'The witness')}`);
   const unit = await hosts.unit('n2', 'picket-witness', 'ActiveState', 'NRestarts', 'MainPID');
   expect(unit).toMatchObject({ ActiveState: 'active', NRestarts: '0' });
   expect(await hosts.shell('n2', 'journalctl -u picket-witness -o cat')).toContain('picket-witness is ready');
 });
 
-test.skipIf(missing)('poweroff leaves the power off until somebody switches it on', async () => {
+test.skipIf(missing)('a host stays off after poweroff', async () => {
   const { lab } = hosts;
   await hosts.shell('n2', 'systemctl poweroff');
   await until(

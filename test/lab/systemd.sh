@@ -2,14 +2,14 @@
 # A node whose operating system is a real systemd, with a disk of its own over this machine's system: systemd.sh LAB NODE .|clean
 #   .      as pid 1 of the node's namespaces: prepares what a kernel gives, and becomes systemd
 #   clean  removes what a dead node leaves on this machine
-# Where LAB/base is a folder, the disk is over the system in there.
-# Once a node has the folder LAB/nodes/NODE/system, this is what it boots. What it writes stays there.
+# If the directory LAB/base exists, the disk overlays the system in it.
+# A node boots this way once the directory LAB/nodes/NODE/system exists. Its writes are stored there.
 set -eu
 lab=$1 node=$2
 dir=$lab/nodes/$node
 cgroup=$(cat "$lab/cgroup")$node
 if [ "$3" = clean ]; then
-  # They are free as soon as the kernel has ended the last of their processes.
+  # They are free as soon as the kernel has killed their last process.
   for _ in $(seq 100); do
     [ -d "$cgroup" ] || break
     find "$cgroup" -depth -type d -exec rmdir {} + 2>/dev/null || sleep 0.05
@@ -17,7 +17,7 @@ if [ "$3" = clean ]; then
   exit 0
 fi
 
-# Else systemd would take this machine's processes for its own.
+# Otherwise systemd would treat this machine's processes as its own.
 mkdir -p "$cgroup"
 echo $$ >"$cgroup/cgroup.procs"
 hostname "$node"
@@ -27,7 +27,7 @@ base=/
 [ ! -d "$lab/base" ] || base=$lab/base
 mount -t overlay -o "lowerdir=$base,upperdir=$dir/system/changes,workdir=$dir/system/work" node "$root"
 if [ ! -e "$root/etc/systemd/system/default.target" ]; then
-  # The first boot. What this machine has installed or enabled is none of the node's, and there is no hardware to look after.
+  # On the first boot, disable this machine's own units and those that manage hardware.
   rm -rf "$root"/etc/{systemd/system,rc?.d}/* "$root"/{usr/lib/tmpfiles.d/tmp.conf,etc/fstab,etc/picket,etc/cluster,var/lib/picket,usr/lib/picket}
   find "$root"/lib/systemd/system/*.wants ! -type d ! -name 'systemd-journald*' ! -name systemd-journal-flush.service ! -name systemd-tmpfiles-setup.service \
     ! -name dbus.socket ! -name '*.target' -delete
@@ -47,7 +47,7 @@ mount -o remount,bind,ro "$root/proc/sys"
 sed 's/\(.\{8\}\)\(.\{4\}\)\(.\{4\}\)\(.\{4\}\)/\1-\2-\3-\4-/' "$dir/boot-id" >"$dir/boot-uuid"
 mount --bind "$dir/boot-uuid" "$root/proc/sys/kernel/random/boot_id"
 mount -t sysfs -o ro sysfs "$root/sys"
-# By these the nodes would look like one machine.
+# These would make the nodes appear to be one machine.
 [ ! -d "$root/sys/class/dmi/id" ] || mount -t tmpfs -o ro tmpfs "$root/sys/class/dmi/id"
 unshare --cgroup mount -t cgroup2 cgroup2 "$root/sys/fs/cgroup"
 mount -t tmpfs -o mode=755 tmpfs "$root/run"
@@ -78,7 +78,7 @@ if [ "$base" = / ]; then
   mkdir -p "$root$checkout"
   mount --bind -o ro "$checkout" "$root$checkout"
 fi
-# The lab's folder, by the same name as outside.
+# The lab's directory has the same path inside and outside.
 mkdir -p "$root$lab"
 mount --bind "$lab" "$root$lab"
 cd "$root"

@@ -1,8 +1,8 @@
 #!/bin/bash
-# The mains and the chassis of one virtual host: power.sh LAB NODE on|off|reset|crash|get
+# Controls the power of one virtual host: power.sh LAB NODE on|off|reset|crash|get
 #   on     powers the host: its QEMU starts
 #   off    the QEMU is gone when this returns
-#   crash  as off, but the power stays on: what a machine that hangs looks like to its BMC
+#   crash  like off, but the BMC still reports on, as for a hung machine
 #   get    prints 1 or 0
 # A host that turns itself off (poweroff) is off for its BMC, too.
 set -u
@@ -44,7 +44,7 @@ case $do in
     wait $!
     code=$?
     echo "$(date +%s%3N) QEMU ended with $code"
-    # Killed it has another code; then whoever killed it knows what the power is.
+    # A killed QEMU has a different exit code, and the process that killed it sets the power state.
     [ $code != 0 ] || [ ! -d "$dir" ] || echo 0 >"$dir/power" ;;
   *) echo "power.sh: $do?" >&2; exit 2 ;;
 esac

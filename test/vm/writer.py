@@ -1,7 +1,7 @@
 """Appends to a file and waits until that is on the disk: writer.py FILE [FLAG]
 
-Once, or five times a second until the file FLAG, which it makes, is removed. Prints for each write when it began and when it
-was done, ms. One process does all that, as the start of a program takes an emulated host longer than a write.
+Writes once, or five times a second until the file FLAG, which it creates, is removed. Prints the start and end of each write
+in ms. One process does all writes, because starting a program takes longer than a write on an emulated host.
 """
 import os
 import sys

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Writes down when the machine stood still: a line `FROM TO` (ms of CLOCK_MONOTONIC) for each pause above 200 ms.
+"""Logs each stall of the machine above 200 ms as a line `FROM TO` (ms of CLOCK_MONOTONIC).
 
-Ends with the process that started it."""
+Exits with the process that started it."""
 import os
 import time
 

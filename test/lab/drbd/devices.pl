@@ -1,9 +1,9 @@
 #!/usr/bin/perl
-# Makes the devices of the laboratory's DRBD what DRBD would. One order a line, and one answer: an empty line, or what went wrong.
+# Controls the devices of the lab's DRBD. Reads one command per line, and replies with an empty line or an error.
 #   write DEVICE 0|1            whether it can be written
-#   freeze DEVICE 0|1 PID ...   whether its I/O waits, as that of a frozen resource; PID: who has it open
-# I/O waits by a limit of cgroups: two bytes a second, the least that they know. When standard input ends, all devices are as they
-# were: a process whose I/O waits can't be killed, and a loop device stays read-only for whoever uses it next.
+#   freeze DEVICE 0|1 PID ...   whether its I/O is suspended; the PIDs are the processes that have it open
+# I/O is suspended with the lowest cgroup limit, two bytes a second. All devices are restored when standard input closes,
+# because a process with suspended I/O cannot be killed, and a loop device would stay read-only for its next user.
 use strict;
 use warnings;
 
@@ -17,7 +17,7 @@ for (split /\n/, take('/proc/mounts')) {
   $blkio = $path if $type eq 'cgroup' && $options =~ /\bblkio\b/;
   $unified = $path if $type eq 'cgroup2';
 }
-# Whoever is in this group is limited: with cgroup v1 the one that all of the laboratory is in.
+# The limit applies to this group. With cgroup v1, it is the group that contains the whole lab.
 $blkio .= $1 if take('/proc/self/cgroup') =~ m{:blkio:(/.+)} && -d $blkio . $1;
 
 sub take {
@@ -38,7 +38,7 @@ sub writable {
   ioctl($file, $BLKROSET, pack('i', $yes ? 0 : 1)) or die "$device: $!\n";
 }
 
-# Returns what lets the I/O go on.
+# Returns the action that resumes the I/O.
 sub freeze {
   my ($device, @holders) = @_;
   my $number = (stat $device)[6];

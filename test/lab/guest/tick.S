@@ -1,14 +1,14 @@
-# The guest of the libvirt tests: an operating system that fits into a boot sector, so that it is up within 0.1 s, in 4 MiB.
+# The guest for the libvirt tests. It fits into a boot sector, so it starts within 0.1 s and needs only 4 MiB.
 #
-# Several times a second it counts on, prints the count on its serial port and writes it to sector 1 of its disk, with a
-# number that only this boot knows. If somebody else has written there meanwhile, two copies are running: SPLIT-BRAIN. A
-# new boot goes on from the count on the disk. It obeys the ACPI power button.
+# Several times a second, it increments a counter, prints it on the serial port, and writes it to sector 1 of its disk with a
+# number that identifies this boot. If another boot has written there since, it reports SPLIT-BRAIN. A new boot continues
+# from the count on the disk. The guest obeys the ACPI power button.
 #
-# Sector 1: count, number of the boot that wrote it, MiB of memory to fill (a migration has to carry them), 1 = deaf to
-# the power button; 32 bits each.
+# Sector 1 has four 32-bit fields: the count, the boot that wrote it, the MiB of memory to fill for a migration, and 1 to
+# ignore the power button.
 #
-# Lines: `UP COUNT`, `TICK COUNT`, `SPLIT-BRAIN COUNT`, `POWER-BUTTON COUNT`, and `IO-ERROR COUNT`, after which it stands
-# still; eight hexadecimal digits.
+# Lines: `UP COUNT`, `TICK COUNT`, `SPLIT-BRAIN COUNT`, `POWER-BUTTON COUNT`, and `IO-ERROR COUNT`, after which it
+# halts. COUNT has eight hexadecimal digits.
 
 .set COM1, 0x3f8
 .set PM1_STATUS, 0x600          # of the PIIX4, where SeaBIOS puts it
@@ -35,7 +35,7 @@ start:
         mov     %ax, %ss
         mov     $start, %sp
         mov     %dl, drive
-        # Interrupt 9 is ACPI's; nobody here handles it, the button is looked at.
+        # Interrupt 9 belongs to ACPI. It has no handler, because the button is polled.
         in      $0xa1, %al
         or      $2, %al
         out     %al, $0xa1
@@ -101,7 +101,7 @@ broken: mov     $said_io, %si
         call    say
         jmp     halt
 
-# Memory from 1 MiB on, with what no migration can leave out: one look into protected mode gives %es a limit of 4 GiB.
+# Fills memory from 1 MiB on with data that a migration must transfer. A brief switch to protected mode extends %es to 4 GiB.
 fill:   mov     record_fill, %ecx
         shl     $18, %ecx
         jz      1f

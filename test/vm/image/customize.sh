@@ -1,5 +1,5 @@
 #!/bin/bash
-# Makes the fresh Debian in ROOT the root of a virtual host: customize.sh ROOT. Called by image.ts, as root.
+# Turns the fresh Debian in ROOT into the root of a virtual host: customize.sh ROOT. Called by image.ts, as root.
 set -eu
 root=$1 here=$(dirname "$0")
 cp -a --no-preserve=ownership "$here/files/." "$root/"
@@ -7,9 +7,9 @@ chmod 755 "$root"/usr/local/sbin/*
 systemctl() { command systemctl --root="$root" --quiet "$@"; }
 systemctl set-default multi-user.target
 systemctl enable lab-network.service ssh.service libvirtd-tcp.socket
-# The kernel's command line starts it on a host that has Xen beneath it.
+# The kernel command line starts it on Xen hosts.
 rm -f "$root"/etc/rc?.d/*xen "$root"/etc/rc?.d/*xendomains
-# Nothing of this helps a host that lives for some minutes; each costs it part of a second.
+# A host that runs for only minutes needs none of these, and each one slows its boot.
 for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service \
   fstrim.timer man-db.timer logrotate.timer systemd-tmpfiles-clean.timer systemd-timesyncd.service \
   getty@tty1.service getty.target serial-getty@ttyS0.service console-getty.service \
@@ -22,12 +22,12 @@ for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub
   modprobe@loop.service logd.service lvm2-monitor.service blk-availability.service drbd.service libvirt-guests.service openipmi.service ipmievd.service; do
   ln -sf /dev/null "$root/etc/systemd/system/$unit"
 done
-# Empty, not missing: no first boot; each host is given its own by the kernel's command line.
+# An empty file avoids the first-boot setup. Each host gets its own ID from the kernel command line.
 : >"$root/etc/machine-id"
 rm -f "$root"/etc/ssh/ssh_host_* "$root/etc/hostname"
 printf '127.0.0.1 localhost\n' >"$root/etc/hosts"
 mkdir -p "$root/disk" "$root/shared" "$root/usr/lib/picket" "$root/var/lib/picket" "$root/etc/picket" "$root/etc/drbd.d"
 command systemd-sysusers --root="$root" "$here/../../../packaging/picket.sysusers"
 rm -rf "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/* "$root"/var/log/* "$root"/boot/*
-# Its programs end without it.
+# Its programs exit without this.
 mkdir "$root/var/log/xen"
