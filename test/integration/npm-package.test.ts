@@ -80,8 +80,8 @@ const ANSWERS: Readonly<Record<string, unknown>> = {
   clusvcadm: VERSION,
   clustat: `clustat version ${VERSION}`,
   fence_node: `fence_node ${VERSION}`,
-  'picket-web': VERSION,
-  'picket-witness': VERSION,
+  'picket-web': VERSION_LINE,
+  'picket-witness': VERSION_LINE,
   'picket-drbd-fence-peer': 'picket-drbd-fence-peer: usage',
   'picket-drbd-unfence-peer': 'picket-drbd-unfence-peer: cannot notify picketd that r0 is synced',
 };
