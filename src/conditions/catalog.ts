@@ -25,6 +25,7 @@ const PUBLISHED: readonly (keyof Facts)[] = [
   'since',
   'until',
   'retries',
+  'distrusted',
 ];
 
 export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition {

@@ -32,6 +32,8 @@ export interface Facts {
   readonly link?: string | undefined;
   /** Label of a fence device. */
   readonly device?: string | undefined;
+  /** The fence device reported a live node as off. */
+  readonly distrusted?: boolean | undefined;
   /** The underlying error or reason. */
   readonly cause?: string | undefined;
   /** Wall-clock ms. Every wait has it. */

@@ -8,8 +8,8 @@ import { until } from '#test/lab/until.ts';
 import { freshGuestHosts } from './guest-story.ts';
 
 const story = freshGuestHosts({
-  // Its memory takes about 6 s to transfer.
-  g1: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
+  // The transfer must outlast the fence. QEMU has crashed when it was canceled after the memory had been sent.
+  g1: { home: 'n1', drbd: true, fill: 32, attributes: { migrate_bandwidth: '1' } },
 });
 
 /** Resolves when its copy waits for its memory on n2. */

@@ -66,6 +66,7 @@ export const Condition = schemaOf<ReportedCondition>()(
     cause: optional(text('The underlying error or reason')),
     since: optional(time()),
     until: optional(nullable(time('When a wait ends automatically'))),
+    distrusted: optional(flag('The fence device reported a live node as off')),
     retries: optional(flag('A failed operation is retried at `until`, and may fail again')),
   }),
 );

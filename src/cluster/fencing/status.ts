@@ -6,12 +6,11 @@ import {
   fenceRecords,
   isMute,
   lastFenceOf,
-  STOPPED_RESPONDING,
+  lossReason,
 } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -48,7 +47,7 @@ export function fenceHistory({
       by: nameOfNode(config.nodes, record.by),
       method: record.method,
       device: record.device ?? '',
-      why: record.why === SILENT_LOSS ? STOPPED_RESPONDING : (record.why ?? ''),
+      why: lossReason(record),
       asked: record.asked,
       agentMs: record.agentMs ?? null,
       began: record.began,

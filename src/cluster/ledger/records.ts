@@ -1,5 +1,5 @@
 /** The ledger records of services and fences. */
-import { legacy } from '#src/conditions/legacy.ts';
+import { legacy, SILENT_LOSS } from '#src/conditions/legacy.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
@@ -148,3 +148,8 @@ export function serviceEntry(ledger: Ledger, id: string): ServiceEntry | undefin
 }
 
 export const STOPPED_RESPONDING = 'stopped responding';
+
+/** The reason for a fence as it is shown. The record holds the phrase that released daemons match. */
+export function lossReason({ why = '' }: FenceRecord): string {
+  return why === SILENT_LOSS ? STOPPED_RESPONDING : why;
+}

@@ -84,6 +84,7 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
       condition('fence.device-failed', {
         node,
         device,
+        distrusted: first.saysOff,
         cause: why,
         from,
         since,

@@ -9,7 +9,14 @@ import {
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { byHand } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
-import { type FenceRecord, isMute, isSilent, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import {
+  type FenceRecord,
+  isMute,
+  isSilent,
+  lastFenceOf,
+  lossReason,
+  STOPPED_RESPONDING,
+} from '#src/cluster/ledger/records.ts';
 import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -67,21 +74,11 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
   const isBack = standing === 'member';
   const confirmed = lastConfirmation(node, input.ledger);
   if (confirmed !== undefined && confirmed.at >= (fence?.began ?? 0)) {
-    const back = isBack ? [{ at: since, text: `${name} is a member: ${joined}` }] : [];
+    const back = isBack ? [{ at: since, text: `${name} rejoined the cluster` }] : [];
     return [{ at: confirmed.at, text: `${name} was ${isBack ? before?.why : joined}` }, ...back];
   }
   if (fence === undefined) return [];
-  const {
-    began,
-    ended,
-    why = 'stopped responding',
-    by,
-    method,
-    device = '',
-    evidence,
-    silence = {},
-    answered,
-  } = fence;
+  const { began, ended, by, method, device = '', evidence, silence = {}, answered } = fence;
   const silent = Object.entries(silence).map(([link, ms]) =>
     ms === null
       ? `no heartbeat ever received on ${link}`
@@ -94,7 +91,7 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
           `its host still replied to ping at ${answered}, so picketd had stalled or exited, or its packets were dropped`,
         ];
   if (fence.hostSilent === true && fence.alreadyOff !== true) host.push(silentHost(fence));
-  const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[why, ...silent, ...host].join('; ')}`;
+  const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[lossReason(fence) || STOPPED_RESPONDING, ...silent, ...host].join('; ')}`;
   const facts = [{ at: began, text: lost }];
   if (ended === null) return facts;
   const tool = [method, device].filter((part) => part !== '').join('/');
@@ -104,7 +101,7 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
       : fence.alreadyOff === true
         ? `${nameOf(by, input)} found ${name} already powered off: ${evidence}`
         : `${nameOf(by, input)} fenced ${name}${tool === '' ? '' : ` with ${tool}`}: ${evidence}`;
-  const back = isBack && since > ended ? [{ at: since, text: `${name} is a member: ${joined}` }] : [];
+  const back = isBack && since > ended ? [{ at: since, text: `${name} rejoined the cluster` }] : [];
   return [...facts, { at: ended, text: done }, ...back];
 }
 

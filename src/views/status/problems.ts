@@ -170,7 +170,8 @@ export function newWarnings(status: StatusDocument, suggested: readonly Step[] =
     const { node, device, cause, steps } = warning;
     if (listed.some((wait) => haveSameSteps(wait.steps, steps))) return false;
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
-    if (!hasCode(warning, 'fence.device-failed') || cause === undefined) return true;
+    // The warning about a distrusted device has a remedy that the wait lacks.
+    if (!hasCode(warning, 'fence.device-failed') || cause === undefined || warning.distrusted) return true;
     const namesDevice = (wait: Condition): boolean =>
       wait.device === undefined ? legacy.namesFault(wait, cause) : wait.device === device;
     return !listed.some((wait) => wait.area === 'fencing' && wait.node === node && namesDevice(wait));
